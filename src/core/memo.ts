@@ -41,3 +41,15 @@ export function oncePerFileText<V>(make: (text: string) => V): (file: string, te
     return entry.value;
   };
 }
+
+/** Like `oncePerObject`, for a function with a second argument. Its values are kept as long as the first one is. */
+export function oncePerPair<O extends object, K, V>(make: (owner: O, key: K) => V): (owner: O, key: K) => V {
+  const tables = new WeakMap<O, Map<K, V>>();
+  return (owner, key) => {
+    let known = tables.get(owner);
+    if (known === undefined) tables.set(owner, (known = new Map<K, V>()));
+    let value = known.get(key);
+    if (value === undefined) known.set(key, (value = make(owner, key)));
+    return value;
+  };
+}

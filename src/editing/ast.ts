@@ -1,6 +1,9 @@
 import { ts } from '../core/typescript.js';
 import type { Span } from '../core/place.js';
 
+// Each of the compiler's exports is a getter, which a walk would call for every node.
+const { forEachChild } = ts;
+
 /** A function that has a body of statements. */
 export type FunctionNode =
   | ts.MethodDeclaration
@@ -10,15 +13,18 @@ export type FunctionNode =
   | ts.ConstructorDeclaration
   | ts.AccessorDeclaration;
 
+const FUNCTION_KINDS: ReadonlySet<ts.SyntaxKind> = new Set([
+  ts.SyntaxKind.MethodDeclaration,
+  ts.SyntaxKind.FunctionDeclaration,
+  ts.SyntaxKind.FunctionExpression,
+  ts.SyntaxKind.ArrowFunction,
+  ts.SyntaxKind.Constructor,
+  ts.SyntaxKind.GetAccessor,
+  ts.SyntaxKind.SetAccessor,
+]);
+
 export function isFunctionNode(node: ts.Node): node is FunctionNode {
-  return (
-    ts.isMethodDeclaration(node) ||
-    ts.isFunctionDeclaration(node) ||
-    ts.isFunctionExpression(node) ||
-    ts.isArrowFunction(node) ||
-    ts.isConstructorDeclaration(node) ||
-    ts.isAccessor(node)
-  );
+  return FUNCTION_KINDS.has(node.kind);
 }
 
 /** The span of a node without its leading comments. */
@@ -121,14 +127,16 @@ export function unwrap(node: ts.Expression): ts.Expression {
 
 /** Calls `visit` on every node below `root`; `visit` returns false to leave a subtree out. */
 export function walk(root: ts.Node, visit: (node: ts.Node) => boolean | void): void {
-  root.forEachChild((child) => {
-    if (visit(child) !== false) walk(child, visit);
-  });
+  const enter = (node: ts.Node): void => {
+    if (visit(node) !== false) forEachChild(node, enter);
+  };
+  forEachChild(root, enter);
 }
 
 /** The first node that passes a test, `root` itself or one below it. */
 export function findIn(root: ts.Node, test: (node: ts.Node) => boolean): ts.Node | undefined {
-  return test(root) ? root : root.forEachChild((child) => findIn(child, test));
+  const search = (node: ts.Node): ts.Node | undefined => (test(node) ? node : forEachChild(node, search));
+  return search(root);
 }
 
 /** Whether a node lies in another one of the same file, or is that. */

@@ -4,6 +4,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { Analysis } from '../analysis/analysis.js';
 import { refuseEdit } from './refusal.js';
 import { printWidth, styleOf, type TextStyle } from './style.js';
+import { parseScript } from '../frontends/typescript/parse.js';
 
 /** One file that is being rewritten. */
 export interface EditedFile {
@@ -37,7 +38,7 @@ export class EditSet {
     if (known !== undefined) return known;
     const text = this.workspace.read(file);
     if (text === null) refuseEdit('helper-unresolved', `'${file}' can not be read.`);
-    const source = this.analysis?.sourceFile(file) ?? parse(file, text);
+    const source = this.analysis?.facts.has(file) === true ? parseOnce(file, text) : parse(file, text);
     const opened: EditedFile = { file, text, source, style: styleOf(text, printWidth(this.workspace, file)) };
     this.opened.set(file, opened);
     return opened;
@@ -97,6 +98,17 @@ export class EditSet {
   all(): readonly Edit[] {
     return [...this.collected];
   }
+}
+
+const latestTrees = new Map<string, WeakRef<ts.SourceFile>>();
+
+/** Parses a file of the project. A workspace and its overlays share the tree, and what is known of it, while the text is the same. */
+export function parseOnce(file: string, text: string): ts.SourceFile {
+  const known = latestTrees.get(file)?.deref();
+  if (known?.text === text) return known;
+  const source = parseScript(file, text);
+  latestTrees.set(file, new WeakRef(source));
+  return source;
 }
 
 export function parse(file: string, text: string): ts.SourceFile {

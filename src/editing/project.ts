@@ -1,8 +1,9 @@
+import { getOrMake } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { type ModuleResolver } from '../ir/modules.js';
-import type { Workspace } from '../workspace/workspace.js';
-import { parse } from './edits.js';
+import { filesIn, type Workspace } from '../workspace/workspace.js';
+import { parseOnce } from './edits.js';
 import { parseJson, property } from './style.js';
 
 export type TypeDeclaration = ts.ClassDeclaration | ts.InterfaceDeclaration;
@@ -17,6 +18,7 @@ export interface Declared<T extends ts.Node> {
 export class Project {
   private readonly sources = new Map<string, ts.SourceFile | null>();
   private readonly texts = new Map<string, string | null>();
+  private readonly mentions = new Map<string, readonly string[]>();
   /** The file behind a module specifier; null: external, or not there. */
   readonly resolve: ModuleResolver;
 
@@ -28,12 +30,12 @@ export class Project {
     const known = this.sources.get(file);
     if (known !== undefined) return known;
     const text = this.text(file);
-    const source = text === null ? null : parse(file, text);
+    const source = text === null ? null : parseOnce(file, text);
     this.sources.set(file, source);
     return source;
   }
 
-  private text(file: string): string | null {
+  text(file: string): string | null {
     let text = this.texts.get(file);
     if (text === undefined) this.texts.set(file, (text = this.workspace.read(file)));
     return text;
@@ -122,10 +124,9 @@ export class Project {
 
   /** Source files below a folder whose text contains a string. */
   filesMentioning(text: string, root = '.'): readonly string[] {
-    const prefix = root === '.' || root === '' ? '' : `${root}/`;
-    return this.workspace
-      .files()
-      .filter((file) => file.startsWith(prefix) && isSource(file) && (this.text(file)?.includes(text) ?? false));
+    return getOrMake(this.mentions, `${root}\0${text}`, () =>
+      filesIn(this.workspace, root || '.').filter((file) => isSource(file) && this.text(file)?.includes(text)),
+    );
   }
 
   /** Version range of a dependency in the nearest manifest that has it; null when none has. */

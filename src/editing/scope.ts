@@ -1,3 +1,4 @@
+import { oncePerObject } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { isFunctionNode, walk } from './ast.js';
 
@@ -27,7 +28,7 @@ export function isReference(node: ts.Identifier): boolean {
 }
 
 /** Names of the variables that are read or assigned below a node. `this.x` counts as `this`. */
-export function referencedNames(root: ts.Node): ReadonlySet<string> {
+export const referencedNames = oncePerObject((root: ts.Node): ReadonlySet<string> => {
   const names = new Set<string>();
   const visit = (node: ts.Node): void => {
     if (ts.isIdentifier(node) && isReference(node)) names.add(node.text);
@@ -36,7 +37,7 @@ export function referencedNames(root: ts.Node): ReadonlySet<string> {
   visit(root);
   walk(root, visit);
   return names;
-}
+});
 
 /** Names that mean something inside a function: a new variable must have none of them. */
 export function takenNames(fn: ts.Node): ReadonlySet<string> {
@@ -102,63 +103,55 @@ export function freeName(candidates: readonly string[], taken: ReadonlySet<strin
   return `${last}${number}`;
 }
 
+type Variable = ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement;
+
+const SCOPE_KINDS: ReadonlySet<ts.SyntaxKind> = new Set([
+  ts.SyntaxKind.SourceFile,
+  ts.SyntaxKind.Block,
+  ts.SyntaxKind.CaseClause,
+  ts.SyntaxKind.DefaultClause,
+  ts.SyntaxKind.ForStatement,
+  ts.SyntaxKind.ForInStatement,
+  ts.SyntaxKind.ForOfStatement,
+]);
+
 /** The nearest declaration of a variable, seen from a node inside the function. Null: not declared in it. */
-export function findVariable(
-  from: ts.Node,
-  name: string,
-): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
+export function findVariable(from: ts.Node, name: string): Variable | null {
   for (let scope: ts.Node | undefined = from; scope !== undefined; scope = scope.parent) {
-    const declared = declaredIn(scope, name);
-    if (declared !== null) return declared;
+    const declared = SCOPE_KINDS.has(scope.kind) || isFunctionNode(scope) ? variablesOf(scope).get(name) : undefined;
+    if (declared !== undefined) return declared;
   }
   return null;
 }
 
-function declaredIn(
-  scope: ts.Node,
-  name: string,
-): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
-  if (isFunctionNode(scope)) {
-    for (const parameter of scope.parameters) {
-      const found = declares(parameter, name);
-      if (found !== null) return found;
-    }
-    return null;
+const variablesOf = oncePerObject((scope: ts.Node): ReadonlyMap<string, Variable> => {
+  const variables = new Map<string, Variable>();
+  // Backwards, so that the first declaration of a name wins.
+  for (const declaration of [...declarationsOf(scope)].reverse()) {
+    if (ts.isIdentifier(declaration.name)) variables.set(declaration.name.text, declaration);
+    else
+      walk(declaration.name, (node) => {
+        if (ts.isBindingElement(node) && ts.isIdentifier(node.name)) variables.set(node.name.text, node);
+      });
   }
-  const lists: ts.VariableDeclarationList[] = [];
-  if (ts.isBlock(scope) || ts.isCaseOrDefaultClause(scope) || ts.isSourceFile(scope)) {
-    for (const statement of scope.statements)
-      if (ts.isVariableStatement(statement)) lists.push(statement.declarationList);
-  } else if (
-    (ts.isForOfStatement(scope) || ts.isForInStatement(scope) || ts.isForStatement(scope)) &&
-    scope.initializer !== undefined &&
-    ts.isVariableDeclarationList(scope.initializer)
-  ) {
-    lists.push(scope.initializer);
-  }
-  for (const list of lists) {
-    for (const declaration of list.declarations) {
-      const found = declares(declaration, name);
-      if (found !== null) return found;
-    }
-  }
-  return null;
-}
+  return variables;
+});
 
-function declares<T extends ts.VariableDeclaration | ts.ParameterDeclaration>(
-  declaration: T,
-  name: string,
-): T | ts.BindingElement | null {
-  if (ts.isIdentifier(declaration.name)) return declaration.name.text === name ? declaration : null;
-  let found: ts.BindingElement | null = null;
-  walk(declaration.name, (node) => {
-    if (ts.isBindingElement(node) && ts.isIdentifier(node.name) && node.name.text === name) found = node;
-  });
-  return found;
+function declarationsOf(scope: ts.Node): readonly (ts.VariableDeclaration | ts.ParameterDeclaration)[] {
+  if (isFunctionNode(scope)) return scope.parameters;
+  if (ts.isBlock(scope) || ts.isCaseOrDefaultClause(scope) || ts.isSourceFile(scope))
+    return scope.statements
+      .filter(ts.isVariableStatement)
+      .flatMap(({ declarationList }) => declarationList.declarations);
+  const list =
+    ts.isForOfStatement(scope) || ts.isForInStatement(scope) || ts.isForStatement(scope)
+      ? scope.initializer
+      : undefined;
+  return list !== undefined && ts.isVariableDeclarationList(list) ? list.declarations : [];
 }
 
 /** Names of variables that get a new value below a node (`x = …`, `x++`, destructuring assignments). */
-export function assignedNames(root: ts.Node): ReadonlySet<string> {
+export const assignedNames = oncePerObject((root: ts.Node): ReadonlySet<string> => {
   const names = new Set<string>();
   const visit = (node: ts.Node): void => {
     if (
@@ -183,4 +176,13 @@ export function assignedNames(root: ts.Node): ReadonlySet<string> {
   visit(root);
   walk(root, visit);
   return names;
-}
+});
+
+/** Returns the references to variables in a node. */
+export const identifiersIn = oncePerObject((root: ts.Node): readonly ts.Identifier[] => {
+  const found: ts.Identifier[] = ts.isIdentifier(root) ? [root] : [];
+  walk(root, (node) => {
+    if (ts.isIdentifier(node) && isReference(node)) found.push(node);
+  });
+  return found;
+});

@@ -5,6 +5,10 @@ const SECRET =
 
 /** A broker forgets a message soon. The outbox keeps it, where other people and the backups can read it. */
 export function noteSecretFields(verdict: Verdict, message: string, fields: readonly string[]): void {
+  verdict.notes.add(() => describeSecrets(message, fields));
+}
+
+export function describeSecrets(message: string, fields: readonly string[]): string | null {
   const names = fields.filter((name) =>
     SECRET.test(
       name
@@ -13,8 +17,6 @@ export function noteSecretFields(verdict: Verdict, message: string, fields: read
         .toLowerCase(),
     ),
   );
-  if (names.length > 0)
-    verdict.notes.add(
-      `${message} appears to hold a secret (${names.map((name) => `'${name}'`).join(', ')}). It is now stored unencrypted in the outbox table, and so in backups and replicas, until its row is purged. Send an id instead, or restrict who can read that table.`,
-    );
+  if (names.length === 0) return null;
+  return `${message} appears to hold a secret (${names.map((name) => `'${name}'`).join(', ')}). It is now stored unencrypted in the outbox table, and so in backups and replicas, until its row is purged. Send an id instead, or restrict who can read that table.`;
 }

@@ -1,13 +1,27 @@
 import type { Choice, Question, Reason } from '../../core/outcome.js';
 import type { RefusalCode } from './reasons.js';
 
+/** What the owner is told about a rewrite, each text once. */
+class Notes {
+  private readonly entries = new Set<string | (() => string | null)>();
+
+  /** A function is called only when the notes are read, which those of a blocked plan never are. */
+  add(note: string | (() => string | null)): void {
+    this.entries.add(note);
+  }
+
+  [Symbol.iterator](): Iterator<string> {
+    return new Set([...this.entries].flatMap((note) => (typeof note === 'string' ? note : (note() ?? [])))).values();
+  }
+}
+
 /** Collects every reason against a rewrite, and every question that it depends on. */
 export class Verdict {
   readonly reasons: Reason[] = [];
   /** Those that have no valid answer yet. */
   readonly questions: Question[] = [];
   readonly answered: Record<string, string> = {};
-  readonly notes = new Set<string>();
+  readonly notes = new Notes();
 
   constructor(private readonly answers: Readonly<Record<string, string>>) {}
 

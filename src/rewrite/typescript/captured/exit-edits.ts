@@ -1,10 +1,10 @@
 import { ts } from '../../../core/typescript.js';
 import { findIn, hasEffect, isStatementList, unwrap } from '../../../editing/ast.js';
 import type { EditSet } from '../../../editing/edits.js';
-import { freeName, takenNames } from '../../../editing/scope.js';
+import { freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { quoted } from '../../../editing/style.js';
 import { alwaysExits, targetOf, type Exit } from '../trace/exits.js';
-import { identifiersIn, type StatementSpan } from '../trace/span.js';
+import { type StatementSpan } from '../trace/span.js';
 import { fileOf } from '../trace/trace.js';
 
 /** How the result of a scope's callback gets to the code after the span. The statements have no semicolons. */

@@ -1,7 +1,7 @@
 import { quoted, type TextStyle } from '../../../editing/style.js';
 import type { ScopeEvent } from './routes.js';
 import { readCodeFile } from '../../../templates/language.js';
-import { writesBefore, type PlanState } from '../rules/plan-state.js';
+import { followsWrite, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
 import { checkThrows } from '../rules/failure-rules.js';
 import { catchesUnseen, findHooks } from '../rules/hooks.js';
@@ -68,7 +68,7 @@ function waitsInside(state: ScopeState): boolean {
       step.kind === 'external' &&
       (step.role === 'other' || step.role === 'timer') &&
       !edits.isDeferred(step.node) &&
-      (kind === 'subscriber' || (!followsCommit(state, step) && writesBefore(state, step).length > 0)),
+      (kind === 'subscriber' || (!followsCommit(state, step) && followsWrite(state, step))),
   );
 }
 

@@ -11,7 +11,6 @@ import {
   ancestorsOf,
   describe,
   isPublish,
-  isQuery,
   isUnder,
   levelsOf,
   rangeOf,
@@ -33,6 +32,7 @@ import { checkGuard, keepOptionalChain } from './send-guards.js';
 import { askForLaterWrite } from './send-order.js';
 import { separateModes } from './send-modes.js';
 import type { ScopeState } from './scope-edits.js';
+import { indexOf } from '../trace/step-index.js';
 
 export interface Captured {
   /** How today's code treats each publish that this scope has to name. */
@@ -54,7 +54,7 @@ export function capturePublishes(state: ScopeState): Captured {
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
-    for (const each of steps)
+    for (const each of block === null ? indexOf(steps).externals.all : steps)
       if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
         deferred.add(each);
     const flow = flowOfSend(step, block);
@@ -130,15 +130,8 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
   if (block === null && step.node === call) checkGuard(state, step);
   noteSecrets(state, step);
   // Only a callback's rollback is seen at run time, and drops what was captured in it.
-  const commit = steps
-    .slice(steps.indexOf(step))
-    .find((each) => isQuery(each) && (each.action === 'commit' || each.action === 'transaction'));
-  if (
-    commit !== undefined &&
-    isQuery(commit) &&
-    commit.action === 'commit' &&
-    flowOf(commit, true).swallowers.length > 0
-  )
+  const [commit] = indexOf(steps).controls.after(step);
+  if (commit?.action === 'commit' && flowOf(commit, true).swallowers.length > 0)
     verdict.refuse(
       'transaction-shape',
       `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`,
@@ -177,7 +170,9 @@ function waitForLateCapture(
   flow: Flow,
   deferred: ReadonlySet<Step>,
 ): void {
-  const index = steps.indexOf(step);
+  if (flow.detached.length === 0 && flow.lost === null) return;
+  const { positionOf } = indexOf(steps);
+  const index = positionOf(step);
   const pauses = steps.filter(
     (each, at) => each.kind === 'await' && !deferred.has(each) && (at < index || sharesLoop(each, step)),
   );
@@ -185,8 +180,7 @@ function waitForLateCapture(
     isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
     pauses.some(
-      (pause) =>
-        pause.frame !== level.frame && isUnder(pause, level) && (steps.indexOf(pause) < index || !isOwn(pause)),
+      (pause) => pause.frame !== level.frame && isUnder(pause, level) && (positionOf(pause) < index || !isOwn(pause)),
     );
   for (const level of flow.detached.filter(isLate)) edits.wrap(level.callback ?? level.node, 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))

@@ -7,7 +7,7 @@ import type { Code } from '../trace/code.js';
 import type { Bound } from '../trace/constants.js';
 import type { Flow } from '../trace/flow.js';
 import { ANSWER, ResultWalk, type ResultUses } from '../trace/results.js';
-import { sourcesOf } from '../trace/sources.js';
+import { isInSources } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 
 /** With these options the queue chooses the id, or returns that of an earlier job. */
@@ -99,7 +99,7 @@ function mayChooseId(code: Code, { call, frame, bus, method }: PublishStep): boo
   const isSpelled =
     value !== undefined && ts.isObjectLiteralExpression(value) && !value.properties.some(ts.isSpreadAssignment);
   if (isSpelled) return value.properties.some(({ name }) => CHOOSES_ID.test(name?.getText() ?? ''));
-  return sourcesOf(code).some(({ text }) => /\b(?:repeat|deduplication|debounce)['"]?\s*[:,}=]/.test(text));
+  return isInSources(code, /\b(?:repeat|deduplication|debounce)['"]?\s*[:,}=]/);
 }
 
 function isText(code: Code, node: ts.Expression | undefined, frame: Bound['frame']): boolean {

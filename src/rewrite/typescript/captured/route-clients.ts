@@ -1,6 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../editing/ast.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { NewRoute } from '../../../templates/route-file.js';
 import { questionId } from '../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -8,12 +8,12 @@ import { callBusRewriter } from '../stacks/buses.js';
 import { findClientSource } from '../trace/client-source.js';
 import { findTokens } from '../trace/client-tokens.js';
 import type { Code } from '../trace/code.js';
-import { follow, injectionsOf, topLevel, toPattern } from '../trace/constants.js';
+import { follow, injectionsOf, toPattern } from '../trace/constants.js';
 import { calledObject, isPlainFunction } from '../trace/package-publish.js';
-import { identifiersIn } from '../trace/span.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { askForConnection } from './broker-connections.js';
 import { unwrapCapture } from './event-types.js';
+import { topLevel } from '../trace/top-level.js';
 
 export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
 

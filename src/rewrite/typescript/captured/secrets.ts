@@ -1,4 +1,4 @@
-import { noteSecretFields } from '../../engine/secrets.js';
+import { describeSecrets } from '../../engine/secrets.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -10,7 +10,7 @@ import { describe, type Frame, type PublishStep } from '../trace/trace.js';
 const MAX_NODES = 2_000;
 
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
-  noteSecretFields(verdict, `The message of ${describe(step.call)}`, findNames(code, step));
+  verdict.notes.add(() => describeSecrets(`The message of ${describe(step.call)}`, findNames(code, step)));
 }
 
 /** Returns the names of the fields and variables from which the arguments of a publish are built. */

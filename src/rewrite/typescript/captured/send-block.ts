@@ -10,10 +10,16 @@ import {
   unwrap,
   type StatementList,
 } from '../../../editing/ast.js';
-import { assignedNames, declaredNames, findVariable, freeName, takenNames } from '../../../editing/scope.js';
+import {
+  assignedNames,
+  declaredNames,
+  findVariable,
+  freeName,
+  identifiersIn,
+  takenNames,
+} from '../../../editing/scope.js';
 import { linesAround } from '../../../editing/edits.js';
 import { indentAt, quoted } from '../../../editing/style.js';
-import { identifiersIn } from '../trace/span.js';
 import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type Step } from '../trace/trace.js';
 import { hasExit, isTail, useOf } from '../trace/uses.js';
 import { toBlock } from './wrap.js';

@@ -4,9 +4,9 @@ import type { PlanState } from '../rules/plan-state.js';
 import { NO_STAND_IN, standInOf } from '../stacks/stand-ins.js';
 import { onlyReports, settlerOf } from '../trace/observers.js';
 import { ANSWER, ResultWalk } from '../trace/results.js';
-import { identifiersIn } from '../trace/span.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { refuseResult } from './result-rules.js';
+import { identifiersIn } from '../../../editing/scope.js';
 
 /** The files in `buses/` that report success to a callback. */
 const ANSWERS_CALLBACK = /^(?:amqplib|amqp-connection-manager|aws|node-rdkafka|pubsub|redis)$/;

@@ -1,3 +1,4 @@
+import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
@@ -5,19 +6,11 @@ import { cannotFollow } from '../trace/branches.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import type { Flow } from '../trace/flow.js';
 import type { ResultUses } from '../trace/results.js';
-import {
-  describe,
-  isInFrame,
-  isUnder,
-  isWrite,
-  levelsOf,
-  type Level,
-  type PublishStep,
-  type Step,
-} from '../trace/trace.js';
+import { describe, isInFrame, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 import { JOB_ID_CHANGES } from './result-rules.js';
 import { callbackOf } from './send-callbacks.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** A write that follows an awaited publish may record that the broker has the message. */
 export function askForLaterWrite(
@@ -33,7 +26,7 @@ export function askForLaterWrite(
     waits(write) &&
     !cannotFollow(step, write) &&
     (reader !== null || !swallowers.some((swallower) => hidesOutcome(swallower, step, write)));
-  const write = state.steps.slice(state.steps.indexOf(step)).filter(isWrite).find(dependsOnSend);
+  const write = indexOf(state.steps).writes.after(step).find(dependsOnSend);
   if (write === undefined) return;
   state.verdict.ask(
     handlerQuestionId(state, 'order'),
@@ -60,7 +53,7 @@ function hidesOutcome(swallower: Level, step: PublishStep, write: Step): boolean
 }
 
 /** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
-function leavesTrace(root: ts.Node, call: ts.Node): boolean {
+const leavesTrace = oncePerPair((root: ts.Node, call: ts.Node): boolean => {
   const isInLog = (node: ts.Node): boolean =>
     ts.findAncestor(node, (each) => ts.isCallExpression(each) && isLogging(each)) !== undefined;
   const acts = (node: ts.Node): boolean =>
@@ -70,7 +63,7 @@ function leavesTrace(root: ts.Node, call: ts.Node): boolean {
       ts.isThrowStatement(node) ||
       (ts.isCallExpression(node) && !isInside(call, node) && !isInLog(node)));
   return findIn(root, acts) !== undefined;
-}
+});
 
 function isIgnored(call: ts.Node): boolean {
   const { kind, node, isRead } = useOf(call);

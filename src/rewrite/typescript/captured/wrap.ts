@@ -11,10 +11,17 @@ import {
 } from '../../../editing/ast.js';
 import { findDirectives } from '../../../editing/directives.js';
 import { parse, type EditSet } from '../../../editing/edits.js';
-import { assignedNames, declaredNames, findVariable, freeName, takenNames } from '../../../editing/scope.js';
+import {
+  assignedNames,
+  declaredNames,
+  findVariable,
+  freeName,
+  identifiersIn,
+  takenNames,
+} from '../../../editing/scope.js';
 import { indentAt, type TextStyle } from '../../../editing/style.js';
 import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
-import { covers, endsFunction, hasNext, identifiersIn, type StatementSpan } from '../trace/span.js';
+import { covers, endsFunction, hasNext, type StatementSpan } from '../trace/span.js';
 import type { CallbackWork, ExpressionSpan } from '../trace/sync-span.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';

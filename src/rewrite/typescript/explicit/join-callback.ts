@@ -7,12 +7,12 @@ import {
   declaredNames,
   findVariable,
   freeName,
+  identifiersIn,
   takenNames,
 } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { identifiersIn } from '../trace/span.js';
 import { describe, rangeOf } from '../trace/trace.js';
 import {
   finishHandler,

@@ -1,11 +1,10 @@
 import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { hasEffect, isInside, isStatementList } from '../../../editing/ast.js';
-import { declaredNames, freeName, takenNames } from '../../../editing/scope.js';
+import { declaredNames, freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { identifiersIn } from '../trace/span.js';
 import { describe } from '../trace/trace.js';
 import { finishHandler, messagesOf, planEvents, readHandler, type HandlerCode } from './handler/handler.js';
 import {

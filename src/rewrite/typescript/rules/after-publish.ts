@@ -3,9 +3,12 @@ import { ts } from '../../../core/typescript.js';
 import { cannotFollow } from '../trace/branches.js';
 import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
+import { indexOf } from '../trace/step-index.js';
 
-export function publishesBefore({ steps }: PlanState, step: Step): readonly Step[] {
-  return steps.slice(0, steps.indexOf(step)).filter((each) => isPublish(each) && !cannotFollow(each, step));
+export function findPublishBefore({ steps }: PlanState, step: Step): Step | undefined {
+  return indexOf(steps)
+    .publishes.before(step)
+    .find((each) => !cannotFollow(each, step));
 }
 
 /** Refuses a loop that sleeps and reads after a publish. Its queries keep the scope from committing early, too. */
@@ -15,7 +18,7 @@ export function checkPolling(state: PlanState): void {
     step.kind === 'external' &&
     (step.role === 'timer' || /^[\w$.]*(?:setTimeout|sleep|delay|wait|pause)\w*\(/i.test(step.node.getText()));
   for (const step of steps.filter(sleeps)) {
-    const [publish] = publishesBefore(state, step);
+    const publish = findPublishBefore(state, step);
     if (publish === undefined) continue;
     const loop = levelsOf(step)
       .flatMap((level) => ancestorsOf(level).map((node) => ({ frame: level.frame, node })))

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isInTry } from '../../../editing/ast.js';
 import { flowOf } from '../trace/flow.js';
@@ -82,9 +83,12 @@ export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void
     );
 }
 
+const responsesAmong = oncePerObject((steps: readonly Step[]) =>
+  steps.filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step)),
+);
+
 /** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
 export function askAboutResponse(state: PlanState, publish: PublishStep): void {
-  const responses = state.steps.filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step));
   const isAround = (level: Level): boolean =>
     (level.frame.kind === 'catch' &&
       level.frame.parent !== null &&
@@ -94,7 +98,7 @@ export function askAboutResponse(state: PlanState, publish: PublishStep): void {
     ancestorsOf(level).some(
       (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
     );
-  const response = responses.find((step) => levelsOf(step).some(isAround));
+  const response = responsesAmong(state.steps).find((step) => levelsOf(step).some(isAround));
   if (response === undefined || !canCommitSoFar(state)) return;
   state.verdict.ask(
     handlerQuestionId(state, 'send'),
@@ -168,9 +172,9 @@ function catchesOf(step: Step, isPromise: boolean): readonly (Level & { readonly
   );
 }
 
-function doesMoreThanLog({ catchClause }: ts.TryStatement): boolean {
+const doesMoreThanLog = oncePerObject(({ catchClause }: ts.TryStatement): boolean => {
   const isLog = (statement: ts.Statement): boolean =>
     ts.isExpressionStatement(statement) &&
     findIn(statement, (node) => ts.isCallExpression(node) && isLogging(node)) !== undefined;
   return catchClause?.block.statements.every(isLog) === false;
-}
+});

@@ -8,7 +8,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { bare, endsOf, keyOf, originOf, packageExportOf, propertiesOf, type Origin } from '../trace/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { findPools, isRepeated } from '../trace/pools.js';
-import { findInSources, isLoaded, oncePerService, sourcesOf } from '../trace/sources.js';
+import { findInSources, isInSources, isLoaded, oncePerService, sourcesOf } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 
@@ -58,10 +58,7 @@ export function checkClients(state: PlanState, orm: OrmRewriter, queries: readon
   for (const setup of setups) checkSetup(state, orm, queries, setup);
   if (orm.id === 'kysely' && !state.code.isJoined) checkDerivedKysely(state, queries);
   if (orm.id === 'mikro-orm') checkGlobalManager(state, queries);
-  if (
-    orm.id === 'prisma' &&
-    sourcesOf(state.code).some(({ text }) => /\b(?:accelerateUrl|withAccelerate)\b/.test(text))
-  )
+  if (orm.id === 'prisma' && isInSources(state.code, /\b(?:accelerateUrl|withAccelerate)\b/))
     state.verdict.notes.add(
       "With Prisma Accelerate, work that takes more than 15 s after its first write is rolled back. If your project allows more, set 'transactionOptions.timeout' on the client.",
     );

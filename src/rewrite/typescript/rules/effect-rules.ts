@@ -1,25 +1,24 @@
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
-import { assignedNames, findVariable, referencedNames } from '../../../editing/scope.js';
+import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../editing/scope.js';
 import { backgroundCalls } from '../trace/background.js';
 import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
-import { checkPolling, publishesBefore } from './after-publish.js';
+import { checkPolling, findPublishBefore } from './after-publish.js';
 import { checkEvictions } from './evictions.js';
 import {
   callQuestionId,
   canCommitSoFar,
+  followsWrite,
   handlerQuestionId,
-  writesBefore,
   type PlanState,
   type SendMode,
 } from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
 import { findSharedChanges, markMessage, releaseMessage } from './shared-state.js';
-import { identifiersIn } from '../trace/span.js';
 import {
   ancestorsOf,
   describe,
@@ -35,6 +34,7 @@ import {
   type Step,
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
+import { indexOf } from '../trace/step-index.js';
 
 export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
   return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
@@ -89,7 +89,9 @@ function afterChoice({ node, frame }: ExternalStep): Choice {
 }
 
 function findLaterWrite(steps: readonly Step[], step: Step): Step | undefined {
-  return steps.slice(steps.indexOf(step)).find((each) => isWrite(each) && !cannotFollow(step, each));
+  return indexOf(steps)
+    .writes.after(step)
+    .find((each) => !cannotFollow(step, each));
 }
 
 /** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
@@ -141,22 +143,21 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   const marks = checkSharedState(state);
   checkEvictions(state);
   checkPolling(state);
-  for (const [index, step] of steps.entries()) {
-    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
-      checkRemoval(state, step, deferred.has(step));
-    if (step.kind !== 'external' || deferred.has(step)) continue;
+  for (const step of indexOf(steps).externals.all) {
+    if (step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step, deferred.has(step));
+    if (deferred.has(step)) continue;
     if (step.role === 'background') {
       placeBackgroundWork(state, step);
       continue;
     }
     if (step.role === 'loader' && state.code.isJoined) {
-      if (state.kind === 'subscriber' || writesBefore(state, step).length > 0) askAboutLoader(state, step);
+      if (state.kind === 'subscriber' || followsWrite(state, step)) askAboutLoader(state, step);
       continue;
     }
     const isAcknowledgement = step.role === 'answer' && state.kind === 'subscriber';
     if (isInCatch(step) && !isAcknowledgement) continue;
     const flow = flowOf(step, true);
-    const isAfterPublish = steps.slice(0, index).some(isPublish);
+    const isAfterPublish = indexOf(steps).publishes.before(step).length > 0;
     // What a `finally` does today after an error, too, would no longer happen then.
     const canDefer =
       isDeferrable(step) &&
@@ -167,14 +168,14 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       defer(state, step, flow);
       continue;
     }
-    const published = publishesBefore(state, step);
+    const published = findPublishBefore(state, step);
     // A response that ends the handler before its publish follows the commit today, too.
     const isLastResponse =
       step.role === 'answer' &&
       step.frame.parent === null &&
       useOf(step.node).kind === 'returned' &&
-      published.length === 0 &&
-      writesBefore(state, step).length > 0;
+      published === undefined &&
+      followsWrite(state, step);
     if ((isAcknowledgement || isLastResponse) && canDefer) {
       defer(state, step, flow);
       continue;
@@ -184,7 +185,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       step.role === 'answer' ||
       (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText().replace(/\([^]*\)$/, '')));
     const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
-    if (writesBefore(state, step).length === 0 && !isInInbox && !(mustDefer && isAfterPublish)) continue;
+    if (!followsWrite(state, step) && !isInInbox && !(mustDefer && isAfterPublish)) continue;
     const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
     const isNewWait = flow.detached.some(({ node }) => node !== step.node);
     const canStay =
@@ -209,7 +210,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
         ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
         : ' The message before it is sent only at the commit.';
     const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
-    const text = `${describe(step.node)} runs after a write and ${what}.${published.length > 0 ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
+    const text = `${describe(step.node)} runs after a write and ${what}.${published !== undefined ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
     const answer = verdict.ask(callQuestionId(state, 'external', step.node, [first, ...rest]), text, [first, ...rest]);
     if (answer === 'after') defer(state, step, flow);
     if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
@@ -230,10 +231,11 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
   if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
   if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
   const place = { frame: top.frame, node: statement };
-  const later = steps.slice(steps.indexOf(step)).filter((each) => !cannotFollow(step, each));
-  const write = later.find(isWrite);
-  const publish = later.find(isPublish);
-  if (write === undefined || (publish !== undefined && later.indexOf(publish) < later.indexOf(write))) return null;
+  const { publishes, positionOf } = indexOf(steps);
+  const write = findLaterWrite(steps, step);
+  if (write === undefined) return null;
+  const publish = publishes.after(step).find((each) => !cannotFollow(step, each));
+  if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;
   // The event must not depend on a write whose failure it survives today.
   if (flowOf(write, true).isUnawaited) return null;
   if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
@@ -241,7 +243,7 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
   const guard = ancestorsOf(place).find(
     (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),
   );
-  const sent = steps.slice(0, steps.indexOf(step)).filter(isPublish);
+  const sent = publishes.before(step);
   if (guard !== undefined && sent.some((each) => !isUnder(each, { frame: top.frame, node: guard }))) return null;
   // A write that is still running, or is part of the code's own transaction, cannot be committed here.
   const isOpen = (each: Step): boolean =>
@@ -249,7 +251,7 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
     isUndoneWith(state, each, step) ||
     flowOf(each, true).isUnawaited ||
     (useOf(each.node).isStarted && useOf(each.node).node.end > statement.pos && !sharesLoop(each, step));
-  return writesBefore(state, step).some(isOpen) ? null : statement;
+  return followsWrite(state, step, isOpen) ? null : statement;
 }
 
 /** A removal that a publish follows has to run before the commit, or it could hit the job that the relay has added. */

@@ -1,10 +1,14 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
+import { enclosingFunction, findIn } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { calledBy } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { describe, isWrite, levelsOf } from '../trace/trace.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
+import { assignmentsOf, outlineOf } from '../../../editing/outline.js';
+
+const callsBelow = outlineOf(ts.isCallExpression);
 
 /** A cache in memory that is cleared after a write is now cleared before the commit, when others still read the old row. */
 export function checkEvictions(state: PlanState): void {
@@ -13,15 +17,17 @@ export function checkEvictions(state: PlanState): void {
   const write = steps.find(isWrite);
   const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
   const found: ts.Node[] = [];
-  const search = (root: ts.Node, from: number): void =>
-    walk(root, (node) => {
-      if (!ts.isCallExpression(node) || node.pos < from || seen.has(node)) return true;
-      if (code.generatedName(node) === 'afterCommit') return false;
-      const functions = calledBy(code, node);
-      if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
-      for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
-      return true;
-    });
+  const search = (root: ts.Node, from: number): void => {
+    for (const node of callsBelow(root)) {
+      if (ts.isCallExpression(node) && node.pos >= from && !seen.has(node)) {
+        if (code.generatedName(node) === 'afterCommit') continue;
+        const functions = calledBy(code, node);
+        if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
+        for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
+      }
+      search(node, from);
+    }
+  };
   const levels = write === undefined ? [] : levelsOf(write);
   // Inside a transaction of the code's own, it comes before the commit already.
   for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
@@ -42,8 +48,8 @@ export function checkEvictions(state: PlanState): void {
 
 /** In `if (!ids[name]) ids[name] = await insert(name)`, the entry outlasts a rollback of its row. */
 function checkRemembered(state: PlanState): void {
-  const remembers = (node: ts.Node, write: ts.Node): boolean => {
-    if (!ts.isBinaryExpression(node) || !isAssignment(node) || node.end < write.end) return false;
+  const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
+    if (node.end < write.end) return false;
     const target = node.left.getText();
     const name = /^[\w$]*/.exec(target)?.[0] ?? '';
     const variable = findVariable(node, name);
@@ -62,7 +68,9 @@ function checkRemembered(state: PlanState): void {
     .filter(isWrite)
     .flatMap(levelsOf)
     .flatMap(({ frame, node }) =>
-      (frame.statements ?? [frame.fn]).flatMap((root) => findIn(root, (each) => remembers(each, node)) ?? []),
+      (frame.statements ?? [frame.fn]).flatMap(
+        (root) => assignmentsOf(root).find((each) => remembers(each, node)) ?? [],
+      ),
     );
   if (entry === undefined) return;
   const text =
@@ -75,15 +83,15 @@ function checkRemembered(state: PlanState): void {
 }
 
 /** `this.known.delete(id)`, or the same on a variable of the module. */
-function dropsSharedEntry(call: ts.CallExpression): boolean {
+const dropsSharedEntry = oncePerObject((call: ts.CallExpression): boolean => {
   const name = /^([\w$]+)[\w$#.?]*\.(?:delete|clear)$/.exec(call.expression.getText())?.[1];
   const variable = name === undefined ? null : findVariable(call, name);
   return name === 'this' || (variable !== null && enclosingFunction(variable) === null);
-}
+});
 
 /** A cache is looked up by its keys. */
-function isReadElsewhere(call: ts.Node): boolean {
+const isReadElsewhere = oncePerObject((call: ts.Node): boolean => {
   const lookup = call.getText().replace(/\.(?:delete|clear)\([^]*/, '.get');
   const isLookup = (node: ts.Node): boolean => ts.isCallExpression(node) && node.expression.getText() === lookup;
   return findIn(call.getSourceFile(), isLookup) !== undefined;
-}
+});

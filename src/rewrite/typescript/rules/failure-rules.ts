@@ -9,17 +9,16 @@ import {
   describe,
   isBeforeThrow,
   isInFailurePath,
-  isInFrame,
   isPublish,
-  isQuery,
   isWrite,
   levelsOf,
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
 import { isRejection } from '../trace/uses.js';
-import { canCommitSoFar, handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
+import { canCommitSoFar, followsWrite, handlerQuestionId, publishesAfter, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** Names of functions that only convert a value. An error there is a fault, not a decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
@@ -50,7 +49,7 @@ export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
   if (state.kind !== 'subscriber' || step.isCaptured || !isBeforeThrow(step)) return false;
   const uses = state.steps.filter((other) => isPublish(other) && other.call === step.call);
   if (!uses.every(isBeforeThrow) || flowOf(step, false).swallowers.length > 0) return false;
-  return !canCommitSoFar(state) || uses.every((each) => writesBefore(state, each).length === 0);
+  return !canCommitSoFar(state) || uses.every((each) => !followsWrite(state, each));
 }
 
 /** Returns whether the scope keeps its work after an error. Asks before a deliberate `throw` may undo a write that survives it today. */
@@ -59,10 +58,9 @@ export function checkThrows(state: PlanState): boolean {
   const canKeep = canCommitSoFar(state);
   const record = findFailureRecord(state);
   const keep = keepChoice(state);
-  const throws = steps.filter((step) => undoesWrite(state, step));
   const isBeforePublish = (step: Step): boolean =>
     publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
-  const throwing = record === undefined ? throws[0] : throws.find(isBeforePublish);
+  const throwing = steps.find((step) => undoesWrite(state, step) && (record === undefined || isBeforePublish(step)));
   if (throwing === undefined) {
     if (record !== undefined)
       verdict.notes.add(
@@ -95,18 +93,18 @@ function precedesError(step: Step): boolean {
 
 /** Whether the last thing that the work has done before a step is a publish. */
 function followsPublish({ steps }: PlanState, step: Step): boolean {
-  const earlier = steps.slice(0, steps.indexOf(step)).filter((each) => !cannotFollow(each, step));
-  const last = earlier.findLast((each) => isWrite(each) || isPublish(each));
+  const last = steps
+    .slice(0, steps.indexOf(step))
+    .findLast((each) => (isWrite(each) || isPublish(each)) && !cannotFollow(each, step));
   return last !== undefined && isPublish(last);
 }
 
 function undoesWrite(state: PlanState, step: Step): boolean {
   if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
+  const { queries, publishes } = indexOf(state.steps);
   const isHarmless = levelsOf(step).some(({ frame }) => {
-    if (frame.kind !== 'call' || frame.site === null) return false;
-    const inner = state.steps.filter((each) => isInFrame(each, frame));
-    const converts = !isAsync(frame.fn) && !inner.some(isQuery) && CONVERSION.test(frame.fn.name?.getText() ?? '');
-    return converts || (inner.some(isPublish) && !inner.some(isQuery));
+    if (frame.kind !== 'call' || frame.site === null || queries.runsIn(frame)) return false;
+    return publishes.runsIn(frame) || (!isAsync(frame.fn) && CONVERSION.test(frame.fn.name?.getText() ?? ''));
   });
-  return !isHarmless && writesBefore(state, step).some((write) => !isUndoneWith(state, write, step));
+  return !isHarmless && followsWrite(state, step, (write) => !isUndoneWith(state, write, step));
 }

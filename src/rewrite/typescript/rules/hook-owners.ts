@@ -3,7 +3,7 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../trace/code.js';
-import { sourcesOf } from '../trace/sources.js';
+import { isInSources } from '../trace/sources.js';
 import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
@@ -49,7 +49,7 @@ export function narrowHooks(
 function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   const owner = ts.isClassLike(parent) ? parent.name?.text : undefined;
   if (owner === undefined || target === null || owner === target || !/^\w+$/.test(owner + target)) return false;
-  const isInSource = (pattern: RegExp): boolean => sourcesOf(code).some(({ text }) => pattern.test(text));
+  const isInSource = (pattern: RegExp): boolean => isInSources(code, pattern);
   const isBase = isInSource(new RegExp(`\\bextends [^{]*\\b${owner}\\b`)) || /base|abstract/i.test(owner);
   return !isBase && isInSource(new RegExp(`\\bclass ${target} extends\\b`));
 }

@@ -1,4 +1,5 @@
 /** How code takes and releases a lock, or checks and records its progress, outside the database. */
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import {
   enclosingFunction,
@@ -24,7 +25,7 @@ const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubs
 const CACHE = /cache|memo/i;
 
 /** Whether a call releases a lock, by its names or by where its function or receiver comes from. */
-export function releasesLock(call: ts.CallExpression): boolean {
+export const releasesLock = oncePerObject((call: ts.CallExpression): boolean => {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
   const receiver = ts.isPropertyAccessExpression(callee) ? unwrap(callee.expression) : null;
@@ -46,10 +47,10 @@ export function releasesLock(call: ts.CallExpression): boolean {
     (RELEASE.test(method) && ACQUIRE.test(methodOf(opening))) ||
     (isInFinally(call) && !CLOSE.test(method) && !isRemote(opening, call))
   );
-}
+});
 
 /** Whether the function of a release has also taken the lock. */
-export function isTakenInPlace(release: ts.Node): boolean {
+export const isTakenInPlace = oncePerObject((release: ts.Node): boolean => {
   if (!ts.isCallExpression(release)) return true;
   const callee = unwrap(release.expression);
   const isAcquire = (node: ts.Node): boolean =>
@@ -58,7 +59,7 @@ export function isTakenInPlace(release: ts.Node): boolean {
   return ts.isPropertyAccessExpression(callee)
     ? openingOf(release, unwrap(callee.expression)) !== null
     : ts.isIdentifier(callee) && isHandedOver(callee);
-}
+});
 
 /** `const done = await gate.enter()`, or `let done; new Promise((resolve) => (done = resolve))`. */
 function isHandedOver(name: ts.Identifier): boolean {
@@ -135,6 +136,7 @@ export function waitsOf(node: ts.Node): readonly StateAccess[] {
     ts.isWhileStatement(node) || ts.isDoStatement(node) || (ts.isForStatement(node) && node.incrementor === undefined);
   const executor =
     ts.isNewExpression(node) && node.expression.getText() === 'Promise' ? node.arguments?.[0] : undefined;
+  if (!isLoop && executor === undefined) return [];
   const targets: ts.Expression[] = [];
   const addPaths = (each: ts.Node): void => {
     if (ts.isIdentifier(each) || ts.isPropertyAccessExpression(each)) targets.push(each);
@@ -227,13 +229,13 @@ function isTested(call: ts.CallExpression): boolean {
 }
 
 /** Whether the file has a branch on some state that throws, waits or leaves without it. A cache would return what it holds. */
-function keepsOut(target: ts.Node): boolean {
+const keepsOut = oncePerObject((target: ts.Node): boolean => {
   const text = target.getText();
   const mentions = (root: ts.Node): boolean =>
     findIn(root, (node) => node.kind === target.kind && node.getText() === text) !== undefined;
   const isGuard = (node: ts.Node): boolean => {
     const condition = conditionOf(node);
-    if (condition === undefined || !mentions(condition)) return false;
+    if (condition === undefined || !condition.getText().includes(text) || !mentions(condition)) return false;
     if (waitsOf(node.parent.parent).length > 0) return true;
     const stops = (each: ts.Node): boolean =>
       !isInside(each, condition) &&
@@ -243,8 +245,14 @@ function keepsOut(target: ts.Node): boolean {
         (ts.isReturnStatement(each) && !mentions(each)));
     return findIn(node, stops) !== undefined;
   };
-  return findIn(target.getSourceFile(), isGuard) !== undefined;
-}
+  return branchesIn(target.getSourceFile()).some(isGuard);
+});
+
+const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => {
+  const branches: ts.Node[] = [];
+  walk(source, (node) => void (conditionOf(node) !== undefined && branches.push(node)));
+  return branches;
+});
 
 function conditionOf(node: ts.Node): ts.Expression | undefined {
   if (ts.isForStatement(node)) return node.incrementor === undefined ? node.condition : undefined;
@@ -255,7 +263,7 @@ const PROGRESS =
   /^(?:updateData|checkpoint|(?:save|store|record|set|update|write|commit)\w*(?:Step|Stage|Phase|Checkpoint|Cursor|Offset|Watermark)|(?:mark|set|record|flag)\w*(?:Done|Processed|Handled|Seen|Completed?))$/;
 
 /** Whether a call, by its name, records how far the work has come. */
-export function recordsProgress(call: ts.CallExpression): boolean {
+export const recordsProgress = oncePerObject((call: ts.CallExpression): boolean => {
   const method = methodOf(call);
   const callee = unwrap(call.expression);
   const job =
@@ -274,4 +282,4 @@ export function recordsProgress(call: ts.CallExpression): boolean {
     call.arguments.length > 0 &&
     findIn(call.getSourceFile(), isRead) !== undefined
   );
-}
+});

@@ -7,7 +7,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { endsOf, keyOf, originOf, propertiesOf } from '../trace/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { isRepeatable } from './repeatable.js';
-import { findInSources, oncePerService, sourcesOf } from '../trace/sources.js';
+import { findInSources, isInSources, oncePerService, sourcesWith } from '../trace/sources.js';
 import { describe, isWrite, rangeOf, sharesLoop, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 import { composesReplicaSet } from '../../../workspace/compose.js';
@@ -18,7 +18,7 @@ const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a repl
 export function checkMongodb(state: PlanState): void {
   const { code, steps, verdict } = state;
   const { name } = code.context.service;
-  if (hasReplicaSet(code)) verdict.notes.add(TRANSACTION);
+  if (hasReplicaSet(code, null)) verdict.notes.add(TRANSACTION);
   else
     verdict.ask(
       questionId('replica-set', name),
@@ -56,15 +56,15 @@ export function mayConflict({ code, steps }: PlanState): boolean {
 }
 
 /** A service that opens transactions already, or names a replica set in its source, cannot run on a standalone server. */
-function hasReplicaSet(code: Code): boolean {
+const hasReplicaSet = oncePerService((code: Code, _: null): boolean => {
   // Tests on mongodb-memory-server get a standalone server by default, whatever Compose starts.
   const { workspace, service } = code.context;
   if (composesReplicaSet(workspace) && code.project.dependency(service.root, 'mongodb-memory-server') === null)
     return true;
-  return sourcesOf(code).some(({ text }) =>
+  return sourcesWith(code, /Transaction\(|replicaSet=/).some(({ text }) =>
     /^(?!\s*(?:\/\/|\/?\*)).*(?:[sS]ession\.(?:start|with)Transaction\(|[?&]replicaSet=\w)/m.test(text),
   );
-}
+});
 
 /** A new document has no other writer. */
 function isInsert(code: Code, step: QueryStep): boolean {
@@ -145,7 +145,7 @@ const findSpecialCollections = oncePerService((code, _: null): readonly SpecialC
   const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
   const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] =>
     given === undefined ? [] : ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, given, name)).filter(isOn);
-  if (!sourcesOf(code).some(({ text }) => SPECIAL.test(text))) return [];
+  if (!isInSources(code, SPECIAL)) return [];
   return findInSources(code, /Schema\b|createCollection/, ts.isCallOrNewExpression).flatMap(
     (call): readonly SpecialCollection[] => {
       const [first, second] = call.arguments ?? [];

@@ -1,3 +1,4 @@
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { Finding } from '../../../core/finding.js';
 import type { Choice } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
@@ -7,8 +8,9 @@ import { readCodeFile } from '../../../templates/language.js';
 import { cannotFollow } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import type { Region } from '../trace/span.js';
-import { fileOf, isPublish, isWrite, rangeOf, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
+import { fileOf, rangeOf, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** What the rules of one rewrite work on. */
 export interface PlanState {
@@ -39,19 +41,30 @@ export interface SpanEdits {
 }
 
 /** Returns the writes that may have run before a step: from the first of them on, the transaction is open. */
-export function writesBefore({ steps }: PlanState, step: Step): readonly Step[] {
-  const index = steps.indexOf(step);
-  const mayPrecede = (write: Step, at: number): boolean =>
-    at < index ? !cannotFollow(write, step) : sharesLoop(write, step);
-  return steps.filter((each, at) => isWrite(each) && each !== step && mayPrecede(each, at));
+export function writesBefore(state: PlanState, step: Step): readonly Step[] {
+  return indexOf(state.steps).writes.all.filter((write) => mayPrecede(state, write, step));
+}
+
+/** Whether one of `writesBefore` passes a test. */
+export function followsWrite(state: PlanState, step: Step, test: (write: Step) => boolean = () => true): boolean {
+  return indexOf(state.steps).writes.all.some((write) => mayPrecede(state, write, step) && test(write));
+}
+
+function mayPrecede({ steps }: PlanState, write: Step, step: Step): boolean {
+  const { positionOf } = indexOf(steps);
+  return positionOf(write) < positionOf(step) ? !cannotFollow(write, step) : write !== step && sharesLoop(write, step);
 }
 
 export function publishesAfter({ steps }: PlanState, step: Step): readonly Step[] {
-  return steps.slice(steps.indexOf(step) + 1).filter(isPublish);
+  return indexOf(steps).publishes.after(step);
 }
 
 /** Whether the scope can commit in the middle of its work, or after an error. */
 export function canCommitSoFar({ code, kind }: Pick<PlanState, 'code' | 'kind'>): boolean {
+  return supportsCommitSoFar(code, kind);
+}
+
+const supportsCommitSoFar = oncePerPair((code: Code, kind: PlanState['kind']): boolean => {
   const { workspace, service } = code.context;
   const has = (name: string, text: string): boolean | undefined =>
     readCodeFile(workspace, service, name)?.includes(text);
@@ -62,7 +75,7 @@ export function canCommitSoFar({ code, kind }: Pick<PlanState, 'code' | 'kind'>)
     (has('scope', 'isKept') === true &&
       ['with-inbox', 'pool/joined-scope'].every((name) => has(name, 'hasFailed') ?? true))
   );
-}
+});
 
 /** The id of a question about this handler, and about one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {
@@ -84,10 +97,11 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
   const { verdict, steps } = state;
   const fits = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
   // Then that answer is about the handler's own call of the same function.
-  const isTaken = steps.some(
-    (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
-  );
-  if (verdict.answerTo(own) !== undefined && (!isTaken || (fits(own) && !fits(common)))) return own;
+  const isTaken = (): boolean =>
+    steps.some(
+      (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
+    );
+  if (verdict.answerTo(own) !== undefined && (!isTaken() || (fits(own) && !fits(common)))) return own;
   return verdict.answerTo(common) === undefined || fits(common) || common in verdict.answered ? common : own;
 }
 
@@ -96,24 +110,23 @@ export function callQuestionId(state: PlanState, kind: string, call: ts.Node, ch
   const id = findCallId(state, kind, call, choices);
   const values = choices.map(({ value }) => value);
   const answer = state.verdict.answered[id];
+  if (answer === undefined || values.includes(answer)) return id;
   const isRepeat =
     state.steps.filter(({ node }) => node === call).length > 1 && (answer === 'after' || values.includes('after'));
   // One call cannot both stay and wait for the commit.
-  return answer === undefined || values.includes(answer) || isRepeat ? id : `${id}:${values.join('.')}`;
+  return isRepeat ? id : `${id}:${values.join('.')}`;
 }
 
 /** Returns the names of the class, function or variable that hold a node, as in `Mailer.send`. */
-function ancestorNames(node: ts.Node): string {
+const ancestorNames = oncePerObject((node: ts.Node): string => {
   const names: string[] = [];
   for (let each = node.parent; !ts.isSourceFile(each); each = each.parent) {
     const name = isFunctionNode(each) || ts.isClassLike(each) ? ts.getNameOfDeclaration(each) : undefined;
     if (name !== undefined) names.unshift(name.getText());
   }
   return names.join('.');
-}
+});
 
-function calleeOf(call: ts.Node): string {
-  return call.getText().replace(/^this\.|\([^]*/g, '');
-}
+const calleeOf = oncePerObject((call: ts.Node): string => call.getText().replace(/^this\.|\([^]*/g, ''));
 
 export type SendMode = 'awaited' | 'caught' | 'unawaited';

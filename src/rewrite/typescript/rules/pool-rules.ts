@@ -5,7 +5,7 @@ import { originOf } from '../trace/origins.js';
 import { findScopes, pathsTo } from '../trace/other-scopes.js';
 import { choosePool, isPassedToJoin, namesReplica } from '../trace/pool-choice.js';
 import type { PoolInstance } from '../trace/pool-instances.js';
-import { oncePerService, sourcesOf } from '../trace/sources.js';
+import { isInSources, oncePerService } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
@@ -19,11 +19,10 @@ import { filesIn } from '../../../workspace/workspace.js';
 export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
   const { chosen, others, isSingle, isProven, hasRival } = choosePool(code);
   // `useDb` leads to another database without a pool of its own.
-  if (chosen.length === 0 || !isSingle || hasRival || sourcesOf(code).some(({ text }) => text.includes('.useDb(')))
-    return false;
+  if (chosen.length === 0 || !isSingle || hasRival || isInSources(code, '.useDb(')) return false;
   if (others.length === 0) return true;
   // A call that was written by hand may join any of them.
-  if (!chosen.some(isPassedToJoin) && sourcesOf(code).some(({ text }) => text.includes('joinPool('))) return false;
+  if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
   const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
     namesReplica(name) ||

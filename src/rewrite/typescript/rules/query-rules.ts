@@ -11,9 +11,9 @@ import { confirmQuery } from '../trace/inferred-queries.js';
 import {
   callQuestionId,
   canCommitSoFar,
+  followsWrite,
   handlerQuestionId,
   publishesAfter,
-  writesBefore,
   type PlanState,
 } from './plan-state.js';
 import {
@@ -27,11 +27,13 @@ import {
   isWrite,
   levelsOf,
   rangeOf,
+  type Frame,
   type Level,
   type QueryStep,
   type Step,
 } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** Puts every query of the span into the transaction. Returns whether the scope needs savepoints. */
 export function enlistQueries(state: PlanState): boolean {
@@ -129,14 +131,14 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
   if (step.isLazy && lost !== null && step.enlistment !== 'present' && ts.isCallExpression(lost.node.parent))
     return false;
   const isInTransaction = levelsOf(step).some(({ frame }) => frame.kind === 'transaction');
-  const opened = state.steps
-    .slice(0, state.steps.indexOf(step))
-    .some((each) => isQuery(each) && each.action !== 'read');
+  const opened = indexOf(state.steps)
+    .queries.before(step)
+    .some(({ action }) => action !== 'read');
   return (
     state.kind === 'subscriber' ||
     isInTransaction ||
     opened ||
-    writesBefore(state, step).length > 0 ||
+    followsWrite(state, step) ||
     step.enlistment === 'present'
   );
 }
@@ -247,7 +249,7 @@ function isFallback({ frame: { fn, site } }: QueryStep): boolean {
 
 /** Whether swallowing the failure of a step can leave an earlier write without its event. */
 export function skipsPublish(state: PlanState, step: Step, { swallowers }: Flow): boolean {
-  const earlier = state.steps.slice(0, state.steps.indexOf(step)).filter(isWrite);
+  const earlier = indexOf(state.steps).writes.before(step);
   const publishes = publishesAfter(state, step);
   if (publishes.length === 0 || earlier.every((write) => isUndoneWith(state, write, step))) return false;
   const isConditional = state.span.isReturned || publishes.some((publish) => levelsOf(publish).some(isInBranch));
@@ -271,26 +273,23 @@ function isInBranch(level: Level): boolean {
 
 /** Whether today's code rolls a write back when a later step fails, because one transaction of its own holds both. */
 export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: Step, step: Step): boolean {
-  if (levelsOf(write).some(({ frame }) => frame.kind === 'transaction' && isInFrame(step, frame))) return true;
-  const [from, to] = [steps.indexOf(write), steps.indexOf(step)];
-  const controls = steps
-    .slice(0, to)
-    .filter(isQuery)
-    .filter(({ action }) => action === 'transaction' || action === 'commit');
-  const open = controls.at(-1);
-  if (open?.action !== 'transaction' || steps.indexOf(open) > from) return false;
+  for (let frame: Frame | null = write.frame; frame !== null; frame = frame.parent)
+    if (frame.kind === 'transaction' && isInFrame(step, frame)) return true;
+  const { controls, positionOf } = indexOf(steps);
+  const open = controls.before(step).at(-1);
+  if (open?.action !== 'transaction' || positionOf(open) > positionOf(write)) return false;
   // A batch holds what is written in it. A transaction without a callback lasts until its commit.
   const isBatch = ts.isCallExpression(open.node) && open.node.arguments.some(ts.isArrayLiteralExpression);
   return isBatch
     ? isUnder(write, open) && isUnder(step, open)
-    : steps.slice(to).some((each) => isQuery(each) && each.action === 'commit');
+    : [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
 }
 
 /** A query on a connection or transaction takes part only if the span opens that. */
 function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void {
   const { steps, verdict, code } = state;
   if (step.enlistment !== 'session' || (code.isJoined && isInCallersTransaction(state, step))) return;
-  const earlier = steps.slice(0, steps.indexOf(step) + 1).filter(isQuery);
+  const earlier = [...indexOf(steps).queries.before(step), step];
   if (
     !earlier.some(
       ({ action, enlistment }) => enlistment !== 'session' && (action === 'session' || action === 'transaction'),

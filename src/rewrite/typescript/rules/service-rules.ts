@@ -13,7 +13,7 @@ import { checkHooks } from './hooks.js';
 import { checkMongodb } from './mongodb-rules.js';
 import type { PlanState } from './plan-state.js';
 import { findClients, findPools } from '../trace/pools.js';
-import { sourcesOf } from '../trace/sources.js';
+import { isInSources, sourcesWith } from '../trace/sources.js';
 import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
@@ -41,11 +41,11 @@ export function checkService(given: PlanState): void {
       'several-data-sources',
       `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
     );
-  const limited = sourcesOf(code).find(
-    ({ text }) =>
-      orm.withoutTransactions?.test(text) === true &&
-      (service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text)),
-  );
+  const limited =
+    orm.withoutTransactions &&
+    sourcesWith(code, orm.withoutTransactions).find(
+      ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
+    );
   if (limited !== undefined)
     verdict.refuse(
       'database-unsupported',
@@ -63,7 +63,7 @@ export function checkService(given: PlanState): void {
       'database-unsupported',
       `The generated code needs typeorm ${oldestTypeorm} or later. Raise 'typeorm' in package.json and install it.`,
     );
-  const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
+  const ambient = orm.ambient === undefined ? undefined : sourcesWith(code, orm.ambient)[0];
   if (ambient !== undefined && !code.isJoined)
     verdict.refuse(
       'transaction-handed-in',
@@ -107,16 +107,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
   const pools = code.isJoined ? filesOfPools(code, orm) : findPools(code, orm);
-  if (
-    code.isJoined &&
-    one !== undefined &&
-    one !== 'default' &&
-    !/joinPool\(/.test(
-      sourcesOf(code)
-        .map(({ text }) => text)
-        .join(''),
-    )
-  )
+  if (code.isJoined && one !== undefined && one !== 'default' && !isInSources(code, 'joinPool('))
     return verdict.refuse(
       'several-data-sources',
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,

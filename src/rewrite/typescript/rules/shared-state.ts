@@ -1,18 +1,20 @@
 /** State outside the database that code changes after a write. It changes at once, while the write now waits for the commit. */
+import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../trace/code.js';
-import {
-  accessOf,
-  holdsLock,
-  isTakenInPlace,
-  recordsProgress,
-  releasesLock,
-  waitsOf,
-  type StateAccess,
-} from './lock-shapes.js';
-import { findChain } from '../trace/queries.js';
+import { isTakenInPlace, type StateAccess } from './lock-shapes.js';
 import { describe } from '../trace/trace.js';
+import {
+  CALLBACK_WRITE,
+  releasesAfter,
+  sitesIn,
+  sitesOfFunction,
+  WRITE,
+  type Change,
+  type Event,
+  type Site,
+} from './state-sites.js';
 
 export interface SharedChanges {
   /** The first release of a lock. */
@@ -23,20 +25,6 @@ export interface SharedChanges {
   readonly markingCalls: readonly Change[];
 }
 
-interface Change {
-  readonly node: ts.Node;
-  /** The calls that lead to it. */
-  readonly calls: readonly ts.Node[];
-}
-
-type Event =
-  | { readonly kind: 'write' }
-  | (Change & { readonly kind: 'release' | 'mark' })
-  | (Change & { readonly kind: 'access'; readonly access: StateAccess });
-
-const WRITE: Event = { kind: 'write' };
-/** Where a function runs a callback, which writes for some of its callers. */
-const CALLBACK_WRITE: Event = { kind: 'write' };
 const MAX_DEPTH = 12;
 
 /** Looks through the nodes of a function that will run in one transaction, and through what they call. `writes` adds to those that the scan knows, and `deferred` calls run after the commit. */
@@ -106,54 +94,32 @@ class EventReader {
   ) {}
 
   read(nodes: readonly ts.Node[]): readonly Event[] {
-    const events: Event[] = [];
-    this.visitAll(nodes, events);
+    return this.visit([...nodes.flatMap((node) => sitesIn(this.code, node)), ...releasesAfter(nodes)], []);
+  }
+
+  private visit(sites: readonly Site[], events: Event[]): readonly Event[] {
+    for (const { node, inner, waits, callees, event } of sites) {
+      if (this.deferred.includes(node)) continue;
+      const start = events.length;
+      if (inner.length > 0) this.visit(inner, events);
+      if (waits.length > 0 && !events.slice(start).some(({ kind }) => kind === 'write'))
+        for (const access of waits) events.push({ kind: 'access', node, calls: [], access });
+      if (this.writes.has(node)) {
+        events.push(WRITE);
+        continue;
+      }
+      if (callees.length > 0) this.visitCall(node, callees, events);
+      if (event !== null) events.push(event);
+    }
     return events;
   }
 
-  private visitAll(nodes: readonly ts.Node[], events: Event[]): void {
-    for (const node of nodes) this.visit(node, events);
-    for (const node of nodes.filter(holdsLock)) events.push({ kind: 'release', node, calls: [] });
-  }
-
-  /** A function that is written in place counts as running there. */
-  private visit(node: ts.Node, events: Event[]): void {
-    if (ts.isFunctionDeclaration(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return;
-    if (isFunctionNode(node) && ts.isVariableDeclaration(node.parent)) return;
-    if (this.deferred.includes(node) || (ts.isCallExpression(node) && this.code.generatedName(node) === 'afterCommit'))
-      return;
-    if (ts.isBlock(node)) return this.visitAll(node.statements, events);
-    const start = events.length;
-    node.forEachChild((child) => this.visit(child, events));
-    if (!events.slice(start).some(({ kind }) => kind === 'write'))
-      for (const access of waitsOf(node)) events.push({ kind: 'access', node, calls: [], access });
-    if (this.writes.has(node)) return void events.push(WRITE);
-    if (ts.isCallExpression(node)) return this.visitCall(node, events);
-    const access = accessOf(node);
-    if (access !== null) events.push({ kind: 'access', node, calls: [], access });
-  }
-
-  private visitCall(node: ts.CallExpression, events: Event[]): void {
-    const { code } = this;
-    if (code.generatedName(node) !== null) return;
-    const { callee, effects } = code.resolved(node) ?? {};
-    const functions =
-      callee?.kind === 'project' ? callee.functions.flatMap(({ span }) => code.functionAt(span) ?? []) : [];
-    // The analysis lists every callback that a function is ever given. Those given here have been visited.
-    const inner = functions.flatMap((fn) => (ts.isCallExpression(fn.parent) ? [] : this.summaryOf(fn)));
-    for (const event of effects?.write === true ? inner : lastingEvents(inner))
+  private visitCall(node: ts.Node, callees: readonly FunctionNode[], events: Event[]): void {
+    const inner: Event[] = [];
+    for (const fn of callees) inner.push(...this.summaryOf(fn));
+    if (inner.length === 0) return;
+    for (const event of this.code.resolved(node)?.effects.write === true ? inner : lastingEvents(inner))
       events.push(event.kind === 'write' ? event : { ...event, calls: [node, ...event.calls] });
-    if (passesRelease(node)) return void events.push({ kind: 'release', node, calls: [] });
-    if (effects?.write === true) {
-      if (callee?.kind !== 'project') events.push(WRITE);
-      else if (functions.some((fn) => ts.isCallExpression(fn.parent))) events.push(CALLBACK_WRITE);
-      return;
-    }
-    if (effects?.read === true || findChain(code, node) !== null) return;
-    const access = accessOf(node);
-    if (releasesLock(node)) events.push({ kind: 'release', node, calls: [] });
-    else if (recordsProgress(node)) events.push({ kind: 'mark', node, calls: [] });
-    else if (access !== null) events.push({ kind: 'access', node, calls: [], access });
   }
 
   private summaryOf(fn: FunctionNode): readonly Event[] {
@@ -161,13 +127,9 @@ class EventReader {
     if (known !== undefined || fn.body === undefined || this.depth >= MAX_DEPTH) return known ?? [];
     this.summaries.set(fn, []);
     this.depth += 1;
-    const all = [
-      ...this.read([fn.body]),
-      ...decoratorsOf(fn)
-        .filter(holdsLock)
-        .map((node) => ({ kind: 'release' as const, node, calls: [] })),
-    ];
+    const all = this.visit(sitesOfFunction(this.code, fn), []);
     this.depth -= 1;
+    if (all.length === 0) return all;
     // Each call of the function has variables of its own.
     const summary = condense(all.filter((event) => event.kind !== 'access' || event.access.owner !== fn));
     this.summaries.set(fn, summary);
@@ -180,15 +142,19 @@ class EventReader {
  * both looks up and fills in is a cache.
  */
 function lastingEvents(events: readonly Event[]): readonly Event[] {
-  const accesses = events.flatMap((event) => (event.kind === 'access' ? [event.access] : []));
+  const byState = groupBy(
+    events.filter((event) => event.kind === 'access'),
+    ({ access }) => access.state,
+  );
   return events.flatMap((event): readonly Event[] => {
     if (event.kind === 'release') return isTakenInPlace(event.node) ? [] : [event];
     if (event.kind !== 'access') return event === CALLBACK_WRITE ? [] : [event];
+    const accesses = byState.get(event.access.state) ?? [];
     const has = (...actions: readonly StateAccess['action'][]): boolean =>
-      accesses.some(({ action, state }) => state === event.access.state && actions.includes(action));
+      accesses.some(({ access }) => actions.includes(access.action));
     if (has('wait')) return event.access.action === 'wait' ? [event] : [];
     // A lock that it only takes may drop an expired holder first.
-    if (has('take') && accesses.findLast(({ state }) => state === event.access.state)?.action === 'drop') return [];
+    if (has('take') && accesses.at(-1)?.access.action === 'drop') return [];
     if (event.access.action === 'drop') return has('take') ? [] : [event];
     return has('test') && has('put', 'take') ? [{ ...event, access: { ...event.access, key: '' } }] : [event];
   });
@@ -209,16 +175,4 @@ function condense(events: readonly Event[]): readonly Event[] {
         nodes[at] === null || nodes.indexOf(nodes[at] ?? null) === at || nodes.lastIndexOf(nodes[at] ?? null) === at,
     )
     .filter((event, at, kept) => event.kind !== 'write' || kept[at - 1] !== event);
-}
-
-/** `save().finally(release)` */
-function passesRelease({ expression, arguments: [given] }: ts.CallExpression): boolean {
-  const callee = unwrap(expression);
-  return (
-    ts.isPropertyAccessExpression(callee) &&
-    /^(?:finally|then)$/.test(callee.name.text) &&
-    given !== undefined &&
-    ts.isIdentifier(given) &&
-    /release|unlock/i.test(given.text)
-  );
 }

@@ -18,7 +18,6 @@ import { flowOf } from '../trace/flow.js';
 import { isOnMysql } from '../trace/queries.js';
 import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../trace/row-changes.js';
 import { oncePerService } from '../trace/sources.js';
-import { identifiersIn } from '../trace/span.js';
 import {
   ancestorsOf,
   describe,
@@ -33,7 +32,8 @@ import { mayConflict } from './mongodb-rules.js';
 import { isRepeatable } from './repeatable.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
-import { assignedNames, findVariable } from '../../../editing/scope.js';
+import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
+import { indexOf } from '../trace/step-index.js';
 
 export interface Hazards {
   /** A sentence about the statements that cause it. */
@@ -146,7 +146,7 @@ function findOpposedUpdates(findPair: FindPair): string | null {
   // A loop that catches the errors of its inserts expects some keys to be taken.
   const locks = ({ kind, isKeyed, step }: RowChange): boolean => kind === 'update' || isKeyed || isCaughtInLoop(step);
   const [first, second] = findPair(
-    (one, other) => locks(one) && locks(other) && one.table === other.table && !isSameRow(one, other),
+    (one, other) => one.table === other.table && locks(one) && locks(other) && !isSameRow(one, other),
   );
   return first === undefined || second === undefined
     ? null
@@ -215,12 +215,12 @@ const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
 function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly RowChange[]): HazardQuestion | null {
   for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {
     const isCheck = (read: QueryStep): boolean => {
-      const text = textOf(code, read);
+      if (!tablesReadBy(code, read.node).includes(table)) return false;
+      const text = textOf(code, read.node);
       const seesOthers = AGGREGATE.test(text) || (kind === 'insert' && (!BY_ID.test(text) || NEGATION.test(text)));
-      const isOfTable = tablesReadBy(code, read).includes(table);
-      return seesOthers && isOfTable && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
+      return seesOthers && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
     };
-    const later = steps.slice(steps.indexOf(step) + 1).filter(isQuery);
+    const later = indexOf(steps).queries.after(step);
     const check = later.find((each) => each.action === 'read' && isCheck(each));
     if (check !== undefined) return toVisibilityQuestion(describe(step.node), describe(check.node));
   }

@@ -1,9 +1,11 @@
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, unwrap, walk } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../editing/ast.js';
 import { findVariable, referencedNames } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
-import { follow, propertyOf, toPattern, topLevel, type Bound } from './constants.js';
+import { follow, propertyOf, toPattern, type Bound } from './constants.js';
+import { topLevel } from './top-level.js';
+import { assignedTo } from '../../../editing/outline.js';
 
 const MAX_DEPTH = 8;
 const MAX_ALTERNATIVES = 12;
@@ -133,10 +135,5 @@ function isPlainAssignment(node: ts.Node): boolean {
 }
 
 function assignmentsIn(root: ts.Node, targets: readonly string[]): readonly ts.Expression[] {
-  const values: ts.Expression[] = [];
-  walk(root, (node) => {
-    if (ts.isBinaryExpression(node) && isAssignment(node) && targets.includes(node.left.getText()))
-      values.push(node.right);
-  });
-  return values;
+  return targets.flatMap((target) => assignedTo(root, target));
 }

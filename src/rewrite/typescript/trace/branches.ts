@@ -1,21 +1,34 @@
+import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
-import { ancestorsOf, levelsOf, sharesLoop, type Level } from './trace.js';
+import { ancestorsOf, nodeIn, sharesLoop, type Frame, type Level } from './trace.js';
 
 /** Returns the two nodes of the innermost frame that both steps run in. */
 export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
-  for (const one of levelsOf(first)) {
-    const other = levelsOf(second).find(({ frame }) => frame === one.frame);
-    if (other !== undefined) return [one, other];
+  for (let frame: Frame | null = first.frame; frame !== null; frame = frame.parent) {
+    const node = nodeIn(second, frame);
+    if (node !== null)
+      return [
+        { frame, node: nodeIn(first, frame) ?? first.node },
+        { frame, node },
+      ];
   }
   return null;
 }
 
 /** Whether the code shows that one run cannot reach a step after an earlier one. In doubt it can. */
 export function cannotFollow(first: Level, second: Level): boolean {
+  if (sharesLoop(first, second)) return false;
   const meeting = meetingOf(first, second);
-  if (meeting === null || sharesLoop(first, second)) return false;
+  if (meeting === null) return false;
   const [one, other] = meeting;
+  return getOrMake(knownOrders(one.frame.statements ?? one.frame.fn, one.node), other.node, () => excludes(one, other));
+}
+
+/** Many pairs of steps meet at the same two calls. */
+const knownOrders = oncePerPair((_region: object, _first: ts.Node) => new Map<ts.Node, boolean>());
+
+function excludes(one: Level, other: Level): boolean {
   const around = [one.node, ...ancestorsOf(one)];
   const isInOtherBranch = (node: ts.Node): boolean =>
     (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||

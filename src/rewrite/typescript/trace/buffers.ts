@@ -1,3 +1,4 @@
+import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
@@ -17,7 +18,7 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     const visit = (node: ts.Node): void => {
       if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) {
         const owner = ts.findAncestor(node, ts.isClassLike);
-        if (owner !== undefined && isShared(owner, call) && isBuffer(node.getText(), owner)) found ??= node;
+        if (owner !== undefined && isShared(owner, call) && isBuffer(owner, node.getText())) found ??= node;
       } else if (ts.isIdentifier(node) && isReference(node)) found ??= searchVariable(node, at);
     };
     visit(root);
@@ -28,11 +29,11 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     const declaration = findVariable(name, name.text);
     const fn = declaration === null ? null : enclosingFunction(declaration);
     if (declaration === null) return null;
-    if (fn === null) return isBuffer(name.text, name.getSourceFile()) ? name : null;
+    if (fn === null) return isBuffer(name.getSourceFile(), name.text) ? name : null;
     let own: Frame | null = at;
     while (own !== null && own.fn !== fn) own = own.parent;
     // The variable of a factory that has returned.
-    if (own === null) return isInRequest(fn, at) || !isBuffer(name.text, fn) ? null : name;
+    if (own === null) return isInRequest(fn, at) || !isBuffer(fn, name.text) ? null : name;
     const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
     if (holder === undefined || !ts.isVariableDeclaration(holder))
       return own.site === null || own.parent === null ? null : searchAll(givenTo(own.site, own), own.parent);
@@ -61,7 +62,7 @@ function isShared(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
   );
 }
 
-function isBuffer(text: string, root: ts.Node): boolean {
+const isBuffer = oncePerPair((root: ts.Node, text: string): boolean => {
   if (!root.getText().includes(`${text}.`)) return false;
   const has = (test: (node: ts.Node) => boolean): boolean =>
     findIn(
@@ -76,4 +77,4 @@ function isBuffer(text: string, root: ts.Node): boolean {
   const isReset = (node: ts.Node): boolean =>
     ts.isBinaryExpression(node) && isAssignment(node) && [text, `${text}.length`].includes(node.left.getText());
   return has(calls(FILLS)) && (has(calls(DRAINS)) || has(isReset));
-}
+});

@@ -4,10 +4,10 @@ import { ts } from '../../../core/typescript.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { enclosingFunction, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { findChain } from './queries.js';
-import { holdsSession, identifiersIn } from './span.js';
+import { holdsSession } from './span.js';
 import { fileOf } from './trace.js';
 
 /** A caller that opens a transaction and hands it to the handler, directly or through other functions. */

@@ -1,7 +1,7 @@
 import type { Analysis } from '../../../analysis/analysis.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
-import { oncePerObject } from '../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { ts } from '../../../core/typescript.js';
 import { isJoined } from '../../../workspace/joins.js';
@@ -9,21 +9,52 @@ import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findCall, findFunction, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf, type Project } from '../../../editing/project.js';
-import { rangeOf } from './trace.js';
+import { fileOf, rangeOf } from './trace.js';
 import { outboxesOnSamePool } from '../../../workspace/shared-pools.js';
 
-const keyOf = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
+const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
 
-const indexOf = oncePerObject((analysis: Analysis) => {
-  const calls = [...analysis.calls()];
-  const edges = calls.flatMap((call) =>
+const callsByEnd = oncePerPair((analysis: Analysis, file: string) =>
+  groupBy(callsByFile(analysis).get(file) ?? [], ({ span }) => span.end),
+);
+
+const callersByCallee = oncePerObject((analysis: Analysis) => {
+  const edges = [...analysis.calls()].flatMap((call) =>
     call.callee.kind === 'project' ? call.callee.functions.map(({ span }) => ({ call, callee: span })) : [],
   );
-  return {
-    calls: new Map(calls.map((call) => [keyOf(call.span), call])),
-    callers: groupBy(edges, ({ callee }) => `${callee.file}:${callee.end}`),
-  };
+  return groupBy(edges, ({ callee }) => callee.file);
 });
+
+const resolverOf = oncePerObject((analysis: Analysis) =>
+  oncePerObject(
+    (node: ts.Node) =>
+      callsByEnd(analysis, fileOf(node))
+        .get(node.end)
+        ?.findLast(({ span }) => span.start === node.getStart()) ?? null,
+  ),
+);
+
+const functionsOf = oncePerObject((project: Project) =>
+  oncePerObject((span: Span) => {
+    const source = project.source(span.file);
+    return source === null ? null : findFunction(source, span);
+  }),
+);
+
+const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
+
+/** Memoizes a fact about a node for all plans of a service. The fact must not depend on a frame, an answer or an option. */
+export function oncePerNode<Node extends ts.Node, Fact>(
+  find: (code: Code, node: Node) => Fact,
+): (code: Code, node: Node) => Fact {
+  const factsOf = oncePerObject((_: object) => new Map<Node, Fact>());
+  return (code, node) => {
+    const facts = factsOf(code.view);
+    let fact = facts.get(node);
+    if (fact === undefined) facts.set(node, (fact = find(code, node)));
+    return fact;
+  };
+}
 
 /** The project's syntax trees, joined with what the analysis knows about their calls. */
 export class Code {
@@ -32,6 +63,15 @@ export class Code {
   /** Whether queries take part in the transaction without an edit, because the service's pool is joined. */
   readonly isJoined: boolean;
 
+  /** The same object for all instances that give the same answers. */
+  readonly view: object;
+
+  /** Returns the innermost function around a span. */
+  readonly functionAt: (span: Span) => FunctionNode | null;
+
+  private readonly resolve: (node: ts.Node) => ResolvedCall | null;
+  private readonly generatedFolders: readonly string[];
+
   /** Only a scope can use the join. */
   constructor(
     readonly context: CodemodContext,
@@ -39,8 +79,20 @@ export class Code {
     /** Whether the service's sources include the files that they import from the rest of the repository. */
     readonly hasLibraries = false,
   ) {
-    this.isJoined = hasScope && isJoined(context.workspace, context.service);
-    this.project = projectOf(context.workspace);
+    const { workspace, service, analysis } = context;
+    this.isJoined = hasScope && isJoined(workspace, service);
+    this.project = projectOf(workspace);
+    this.functionAt = functionsOf(this.project);
+    this.resolve = resolverOf(analysis);
+    this.generatedFolders = [
+      service.outbox,
+      ...libraryOutboxes(workspace),
+      ...outboxesOnSamePool(workspace, service),
+    ].map((folder) => `${folder}/`);
+    this.view = viewsOf(this.project)(
+      analysis,
+      JSON.stringify([service, this.isJoined, hasLibraries, this.generatedFolders]),
+    );
   }
 
   withLibraries(service = this.context.service): Code {
@@ -48,13 +100,7 @@ export class Code {
   }
 
   resolved(node: ts.Node): ResolvedCall | undefined {
-    return indexOf(this.context.analysis).calls.get(keyOf(rangeOf(node)));
-  }
-
-  /** Returns the innermost function around a span. */
-  functionAt(span: Span): FunctionNode | null {
-    const source = this.project.source(span.file);
-    return source === null ? null : findFunction(source, span);
+    return this.resolve(node) ?? undefined;
   }
 
   callAt(span: Span): ts.CallExpression | null {
@@ -64,7 +110,10 @@ export class Code {
 
   callersOf(fn: FunctionNode): readonly ts.CallExpression[] {
     const { file, end } = rangeOf(fn);
-    const edges = indexOf(this.context.analysis).callers.get(`${file}:${end}`) ?? [];
+    const edges =
+      callersByCallee(this.context.analysis)
+        .get(file)
+        ?.filter(({ callee }) => callee.end === end) ?? [];
     return edges.flatMap(({ call }) => this.callAt(call.span) ?? []);
   }
 
@@ -73,16 +122,13 @@ export class Code {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
     return fn !== undefined &&
-      /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file) &&
-      this.isGenerated(fn.file)
+      this.isGenerated(fn.file) &&
+      /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file)
       ? fn.name
       : null;
   }
 
   isGenerated(file: string): boolean {
-    const { service, workspace } = this.context;
-    return [service.outbox, ...libraryOutboxes(workspace), ...outboxesOnSamePool(workspace, service)].some((folder) =>
-      file.startsWith(`${folder}/`),
-    );
+    return this.generatedFolders.some((folder) => file.startsWith(folder));
   }
 }

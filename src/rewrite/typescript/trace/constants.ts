@@ -1,8 +1,9 @@
 import { ts } from '../../../core/typescript.js';
-import { findIn, unwrap } from '../../../editing/ast.js';
+import { unwrap } from '../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { fileOf, type Frame } from './trace.js';
+import { topLevel } from './top-level.js';
 
 /** An expression, and the activation that gives its parameters their values. */
 export interface Bound {
@@ -77,37 +78,6 @@ function variableOf(code: Code, name: ts.Identifier, frame: Frame | null): Bound
   }
   const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
   return isConstant && declaration.initializer !== undefined ? { node: declaration.initializer, frame } : null;
-}
-
-/** Returns the constant or enum that a name means at the top of a file, through imports and re-exports. */
-export function topLevel(
-  code: Code,
-  file: string,
-  name: string,
-  depth = 0,
-): ts.VariableDeclaration | ts.EnumDeclaration | null {
-  const statements = depth > 6 ? [] : (code.project.source(file)?.statements ?? []);
-  for (const statement of statements) {
-    const declared = ts.isVariableStatement(statement)
-      ? statement.declarationList.declarations
-      : ts.isEnumDeclaration(statement)
-        ? [statement]
-        : [];
-    const own = [...declared].find((each) => each.name.getText() === name);
-    if (own !== undefined) return own;
-    const isLink = ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement);
-    if (!isLink || statement.moduleSpecifier === undefined || !ts.isStringLiteral(statement.moduleSpecifier)) continue;
-    const specifier = findIn(
-      statement,
-      (node) => (ts.isImportSpecifier(node) || ts.isExportSpecifier(node)) && node.name.text === name,
-    ) as ts.ImportSpecifier | undefined;
-    const isStar = depth > 0 && ts.isExportDeclaration(statement) && statement.exportClause === undefined;
-    const target =
-      specifier !== undefined || isStar ? code.project.resolve(statement.moduleSpecifier.text, file) : null;
-    const found = target === null ? null : topLevel(code, target, specifier?.propertyName?.text ?? name, depth + 1);
-    if (found !== null) return found;
-  }
-  return null;
 }
 
 /** For `this.x`: the decorators of the constructor parameter or field, such as `@Inject(TOKEN)`. */

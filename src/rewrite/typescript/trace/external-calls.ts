@@ -1,10 +1,11 @@
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isAssignment, isAsync, unwrap, walk } from '../../../editing/ast.js';
+import { enclosingFunction, isAsync, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
+import { assignedTo } from '../../../editing/outline.js';
 
 /** Packages that compute in the process, or only log and measure. */
 const LOCAL_MODULES =
@@ -83,11 +84,7 @@ function isOfLocalModule(written: ts.Expression, depth: number): boolean {
   const found = ts.isIdentifier(node) && depth < MAX_ASSIGNMENTS ? findVariable(node, node.text) : null;
   const declaration = found !== null && ts.isBindingElement(found) && !found.initializer ? found.parent.parent : found;
   if (declaration === null || !ts.isVariableDeclaration(declaration)) return false;
-  const values = declaration.initializer === undefined ? [] : [declaration.initializer];
-  walk(node.getSourceFile(), (each) => {
-    if (ts.isBinaryExpression(each) && isAssignment(each) && each.left.getText() === node.getText())
-      values.push(each.right);
-  });
+  const values = [declaration.initializer ?? [], assignedTo(node.getSourceFile(), node.getText())].flat();
   return values.length > 0 && values.every((value) => isOfLocalModule(value, depth + 1));
 }
 

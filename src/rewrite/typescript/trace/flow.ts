@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAssignment, isAsync, isInside } from '../../../editing/ast.js';
 import { referencedNames } from '../../../editing/scope.js';
@@ -25,6 +26,13 @@ export interface Flow {
 }
 
 export function flowOf(step: Level, startsAsPromise: boolean): Flow {
+  return startsAsPromise ? flowOfPromise(step) : flowOfValue(step);
+}
+
+const flowOfPromise = oncePerObject((step: Level) => followFlow(step, true));
+const flowOfValue = oncePerObject((step: Level) => followFlow(step, false));
+
+function followFlow(step: Level, startsAsPromise: boolean): Flow {
   const detached: Detached[] = [];
   const swallowers: Level[] = [];
   let lost: Level | null = null;
@@ -109,19 +117,24 @@ function endAt(chain: ts.Node | undefined, use: Use): Use {
 function kindIn(frame: Frame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';
+  if (frame.kind !== 'executor' || use.kind !== 'discarded') return use.kind;
   // `new Promise((resolve, reject) => { query.then(resolve).catch(reject); })`
   const resolve = frame.fn.parameters[0]?.name.getText() ?? 'resolve';
-  const settles = frame.kind === 'executor' && use.kind === 'discarded' && referencedNames(use.node).has(resolve);
+  const settles = referencedNames(use.node).has(resolve);
   return settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
 }
 
 function swallowingTries(level: Level): readonly Level[] {
-  return ancestorsOf(level)
-    .filter(ts.isTryStatement)
+  return swallowersAmong(ancestorsOf(level))
     .filter(({ tryBlock }) => isInside(level.node, tryBlock))
+    .map((node) => ({ frame: level.frame, node }));
+}
+
+const swallowersAmong = oncePerObject((nodes: readonly ts.Node[]) =>
+  nodes
+    .filter(ts.isTryStatement)
     .filter(
       ({ catchClause, finallyBlock }) =>
         (catchClause && !alwaysFails(catchClause.block)) || (finallyBlock && hasExit(finallyBlock)),
-    )
-    .map((node) => ({ frame: level.frame, node }));
-}
+    ),
+);

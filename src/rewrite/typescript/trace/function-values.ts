@@ -1,4 +1,5 @@
 /** Which functions a callee or an argument stands for in one activation. */
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
@@ -18,11 +19,11 @@ export function functionsOf(code: Code, given: ts.Expression, frame: Frame): rea
     .filter((fn) => !ts.isGetAccessor(fn));
 }
 
-export function parameterOf(given: ts.Expression): ts.ParameterDeclaration | null {
+export const parameterOf = oncePerObject((given: ts.Expression): ts.ParameterDeclaration | null => {
   const node = unwrap(given);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   return declaration !== null && ts.isParameter(declaration) ? declaration : null;
-}
+});
 
 /** Whether an expression is a parameter without a default that the call on the way here leaves out. */
 export function isOmitted(code: Code, given: ts.Expression, frame: Frame): boolean {
@@ -52,7 +53,8 @@ export function calleesOf(
     const bound = functionsOf(code, expression, frame);
     if (bound.length > 0 || isOmitted(code, expression, frame)) return bound;
   }
-  return comesFromCaller(code, expression, frame) ? listed.filter((fn) => isGivenOnTheWay(fn, frame)) : listed;
+  const given = listed.filter((fn) => isGivenOnTheWay(fn, frame));
+  return given.length < listed.length && comesFromCaller(code, expression, frame) ? given : listed;
 }
 
 /** In `outer ? work(outer) : db.transaction(work)`, the first call is not made for a caller without a transaction. */

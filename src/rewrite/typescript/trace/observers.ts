@@ -1,9 +1,8 @@
 /** The callbacks that hear how a publish has ended. */
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../editing/ast.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { isLogging, isTelemetry } from './external-calls.js';
-import { identifiersIn } from './span.js';
 import type { Frame } from './trace.js';
 import { isTail } from './uses.js';
 

@@ -1,10 +1,11 @@
 import { ts } from '../../../core/typescript.js';
-import { isAssignment, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
+import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
-import type { Code } from './code.js';
-import { topLevel } from './constants.js';
+import { oncePerNode, type Code } from './code.js';
 import { fileOf } from './trace.js';
+import { topLevel } from './top-level.js';
+import { assignedTo } from '../../../editing/outline.js';
 
 const MAX_DEPTH = 8;
 const MAX_VALUES = 300;
@@ -66,7 +67,7 @@ export interface Origin {
   readonly isComplete: boolean;
 }
 
-export function originOf(code: Code, start: ts.Node): Origin {
+export const originOf = oncePerNode((code: Code, start: ts.Node): Origin => {
   const nodes = new Set<ts.Node>();
   const values = new Set([start]);
   let isComplete = true;
@@ -87,14 +88,14 @@ export function originOf(code: Code, start: ts.Node): Origin {
     if (visit(value)) walk(value, visit);
   }
   return { nodes, isComplete };
-}
+});
 
 /** Returns the functions of the project that a call runs, except the generated ones. */
-export function calledBy(code: Code, node: ts.Node): readonly ts.Node[] {
+export const calledBy = oncePerNode((code: Code, node: ts.Node): readonly ts.Node[] => {
   const callee = ts.isCallExpression(node) ? code.resolved(node)?.callee : undefined;
   const functions = callee?.kind === 'project' ? callee.functions : [];
   return functions.filter(({ file }) => !code.isGenerated(file)).flatMap(({ span }) => code.functionAt(span) ?? []);
-}
+});
 
 /** Returns the package and the export that a callee names: `amqp.connect`, or `Queue` under any local name. */
 export function packageExportOf(
@@ -179,15 +180,6 @@ function exportsOf(code: Code, file: string, name: string, depth: number): reado
   ];
   if (common.length > 0) return common;
   return valuesOfName(code, name, topLevel(code, file, name, 1) ?? source, depth + 1);
-}
-
-function assignedTo(root: ts.Node, target: string): readonly ts.Expression[] {
-  const values: ts.Expression[] = [];
-  if (!root.getText().includes(target)) return values;
-  walk(root, (node) => {
-    if (ts.isBinaryExpression(node) && isAssignment(node) && node.left.getText() === target) values.push(node.right);
-  });
-  return values;
 }
 
 function isSomething(node: ts.Node): boolean {

@@ -36,7 +36,7 @@ export function findPackagePublish(
   if (known !== undefined && (isRepeated || all.some(({ publish }) => isSameSpan(publish.span, rangeOf(call)))))
     return { ...step, repeated: { at: 'client', client: known } };
   if (isRepeated) return step;
-  const repeated = findEntry(code, all, call, trace);
+  const repeated = all.length === 0 ? null : findEntry(code, call, trace);
   return repeated === null ? null : { ...step, repeated };
 }
 

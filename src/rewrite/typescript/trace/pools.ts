@@ -5,7 +5,7 @@ import type { OrmRewriter } from '../stacks/seams.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { endsOf } from './origins.js';
-import { findInSources, isImported, isLoaded, oncePerService, sourcesOf } from './sources.js';
+import { findInSources, isImported, isInSources, isLoaded, oncePerService, sourcesOf } from './sources.js';
 import { fileOf } from './trace.js';
 
 const MAX_DEPTH = 4;
@@ -55,7 +55,7 @@ export function isOfNestModule(code: Code, node: ts.Node): boolean {
     ).length;
   if (!node.getText().startsWith('new DataSource(')) return false;
   if (ts.findAncestor(node, isModule) !== undefined) return true;
-  const hasModule = sourcesOf(code).some(({ text }) => text.includes('TypeOrmModule.forRoot'));
+  const hasModule = isInSources(code, 'TypeOrmModule.forRoot');
   return hasModule && countOutside(/(?<![.\w])DataSource\b/) === 1 && countOutside(/\.initialize\b/) === 0;
 }
 

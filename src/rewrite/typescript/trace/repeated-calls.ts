@@ -1,6 +1,8 @@
 /** Publishes that no bus can capture, but that the relay can repeat: at the client, or at the entry of the project's wrapper. */
-import { isForOutbox, type Finding, type Publish } from '../../../core/finding.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
+import { isForOutbox, type Publish } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
+import type { ScanResult } from '../../../core/report.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
@@ -36,17 +38,18 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
 }
 
 /** Tells whether a call enters a wrapper that only publishes, and whose own call of the broker cannot be captured. */
-export function findEntry(
-  code: Code,
-  findings: readonly Finding[],
-  call: ts.CallExpression,
-  trace: TraceQuietly,
-): Repeated | null {
+export function findEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
+  return getOrMake(knownEntries(code.view), call, () => readEntry(code, call, trace));
+}
+
+const knownEntries = oncePerObject((_: Code['view']) => new Map<ts.Node, Repeated | null>());
+
+function readEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
   const resolved = code.resolved(call);
   if (resolved?.callee.kind !== 'project' || resolved.effects.read || call.arguments.length === 0) return null;
-  const publishes = findings
-    .filter(isForOutbox)
-    .flatMap(({ publish }) => (passesThrough(publish, call) ? publish : []));
+  const publishes = publishesByFile(code.context.analysis.result, fileOf(call)).filter((each) =>
+    passesThrough(each, call),
+  );
   const [only, other] = resolved.callee.functions;
   const fn = only === undefined || other !== undefined || publishes.length === 0 ? null : code.functionAt(only.span);
   if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
@@ -63,6 +66,13 @@ export function findEntry(
   const buffers = inner.map(filledBuffer);
   return buffers[0] === undefined || buffers.includes(null) ? null : { at: 'entry', holdsBack: buffers[0] };
 }
+
+const publishesByFile = oncePerPair(({ findings }: ScanResult, file: string) =>
+  findings
+    .filter(isForOutbox)
+    .map(({ publish }) => publish)
+    .filter(({ path }) => path.some(({ span }) => span.file === file)),
+);
 
 export function passesThrough({ path }: Publish, call: ts.Node): boolean {
   return path.some(({ span }) => isSameSpan(span, rangeOf(call)));

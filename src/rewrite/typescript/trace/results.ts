@@ -2,12 +2,11 @@ import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { StandIn } from '../stacks/stand-ins.js';
 import type { Code } from './code.js';
 import { isLogging, isTelemetry, methodOf } from './external-calls.js';
 import { isFollowed, isNothing, observerOf, onlyReports, settlerOf } from './observers.js';
-import { identifiersIn } from './span.js';
 import { fileOf, type Frame, type FrameKind } from './trace.js';
 
 /** What code does with the result of a publish. */

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
-import type { Code } from './code.js';
+import { oncePerNode, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf, keyOf } from './origins.js';
 import { argumentsOf, isInvocation, sqlOf } from './queries.js';
@@ -33,10 +33,10 @@ const UPDATES =
 /** Returns null for a read without a lock, and for a write whose text tells neither, such as the flush of a unit of work. */
 export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   const calls = callsOf(step.node);
-  const statements = statementsOf(code, calls);
+  const statements = statementsOf(code, step.node);
   const index = calls.findIndex((call) => kindOf(code, call) !== null);
   const call = calls[index];
-  const text = textOf(code, step);
+  const text = textOf(code, step.node);
   const [isUpsert, isKeyed] = [UPSERT.test(text), KEYED.test(text)];
   if (step.action === 'read') {
     const [first] = calls;
@@ -67,25 +67,26 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
 }
 
 /** Returns the text of a query, with the SQL that it is given. */
-export function textOf(code: Code, { node }: QueryStep): string {
-  return [node.getText(), ...statementsOf(code, callsOf(node))].join('\n');
-}
+export const textOf = oncePerNode((code: Code, node: ts.Expression): string =>
+  [node.getText(), ...statementsOf(code, node)].join('\n'),
+);
 
 /** Returns the tables that a read names, as `RowChange.table` has them. */
-export function tablesReadBy(code: Code, { node }: QueryStep): readonly string[] {
+export const tablesReadBy = oncePerNode((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
-  const sql = statementsOf(code, calls).join(' ');
+  const sql = statementsOf(code, node).join(' ');
   const inSql = [...sql.matchAll(/\b(?:FROM|JOIN)\s+([\w."`\\]+)/gi)].map(([, table = '']) => table);
   return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalize);
-}
+});
 
-function statementsOf(code: Code, calls: readonly Invocation[]): readonly string[] {
+const statementsOf = oncePerNode((code: Code, node: ts.Expression): readonly string[] => {
+  const calls = callsOf(node);
   return calls.flatMap((call) =>
     argumentsOf(call)
       .slice(0, 1)
       .flatMap((each) => (ts.isObjectLiteralExpression(each) && calls.length > 1 ? [] : sqlOf(code, each))),
   );
-}
+});
 
 function isLoad(end: ts.Node): end is ts.CallExpression {
   return ts.isCallExpression(end) && /^(?:find|load|preload)/.test(methodOf(end));
@@ -132,7 +133,7 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
   );
 }
 
-function kindOf(code: Code, call: Invocation): RowChange['kind'] | null {
+const kindOf = oncePerNode((code: Code, call: Invocation): RowChange['kind'] | null => {
   if (!ts.isCallExpression(call)) return null;
   const method = methodOf(call);
   if (method !== 'save') return INSERTS.test(method) ? 'insert' : UPDATES.test(method) ? 'update' : null;
@@ -141,7 +142,7 @@ function kindOf(code: Code, call: Invocation): RowChange['kind'] | null {
     (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
   const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
   return endsOf(code, saved).some(isLoaded) ? 'update' : 'insert';
-}
+});
 
 function receiverOf(call: Invocation): ts.Expression {
   const callee = unwrap(ts.isCallExpression(call) ? call.expression : call.tag);

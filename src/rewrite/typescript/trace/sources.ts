@@ -55,6 +55,20 @@ export function sourcesOf(code: Code): readonly Source[] {
   return findSources(code, null);
 }
 
+const matchesOf = oncePerObject((_: readonly Source[]) => new Map<string, readonly Source[]>());
+
+/** Returns the sources whose text has a string or matches a pattern. */
+export function sourcesWith(code: Code, mention: RegExp | string): readonly Source[] {
+  const sources = sourcesOf(code);
+  return getOrMake(matchesOf(sources), `${typeof mention} ${String(mention)}`, () =>
+    sources.filter(({ text }) => (typeof mention === 'string' ? text.includes(mention) : text.search(mention) >= 0)),
+  );
+}
+
+export function isInSources(code: Code, mention: RegExp | string): boolean {
+  return sourcesWith(code, mention).length > 0;
+}
+
 /** A file that only exports a connection, and that no source file imports, configures the migration tool. */
 export function isLoaded(code: Code, file: string): boolean {
   const { findings, subscribers } = code.context.analysis.result;
@@ -75,7 +89,7 @@ function stemOf(file: string): string {
   );
 }
 
-export function isImported(code: Code, file: string): boolean {
+export const isImported = oncePerService((code: Code, file: string): boolean => {
   if (!isInFolder(file, code.context.service.root)) return sourcesOf(code).some((each) => each.file === file);
   const stem = stemOf(file);
   return sourcesOf(code).some(
@@ -83,7 +97,7 @@ export function isImported(code: Code, file: string): boolean {
       text.includes(stem) &&
       [...text.matchAll(SPECIFIER)].some(([, specifier = '']) => code.project.resolve(specifier, from) === file),
   );
-}
+});
 
 /** Returns the nodes that pass a test, in those files of the service whose text matches `mention`. */
 export function findInSources<Found extends ts.Node>(
@@ -92,7 +106,7 @@ export function findInSources<Found extends ts.Node>(
   test: (node: ts.Node) => node is Found,
 ): readonly Found[] {
   const found: Found[] = [];
-  for (const { file } of sourcesOf(code).filter(({ text }) => text.search(mention) >= 0)) {
+  for (const { file } of sourcesWith(code, mention)) {
     const source = code.project.source(file);
     if (source !== null) walk(source, (node) => void (test(node) && found.push(node)));
   }
@@ -106,8 +120,6 @@ export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact):
     const name = `${code.context.service.name} ${String(code.hasLibraries)}`;
     const facts = factsOf(code.project).get(name) ?? new Map<Key, Fact>();
     factsOf(code.project).set(name, facts);
-    const fact = facts.get(key) ?? find(code, key);
-    facts.set(key, fact);
-    return fact;
+    return getOrMake(facts, key, () => find(code, key));
   };
 }

@@ -14,8 +14,8 @@ import {
   type FunctionNode,
   type StatementList,
 } from '../../../editing/ast.js';
-import { assignedNames, findVariable, isReference } from '../../../editing/scope.js';
-import type { Code } from './code.js';
+import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
+import { oncePerNode, type Code } from './code.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
 import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
@@ -170,17 +170,14 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
 export function holdsSession(code: Code, declaration: ts.Node): boolean {
   if (sessionOf(code, declaration) !== null) return true;
   const name = ts.isVariableDeclaration(declaration) ? declaration.name.getText() : null;
-  const isUsedAsSession = (node: ts.Node): boolean => {
-    const chain = isInvocation(node) ? findChain(code, node) : null;
-    return chain?.receiver.getText() === name && chain?.orm.sessions?.test(chain.links[0].type ?? '') === true;
-  };
-  return findIn(enclosingFunction(declaration) ?? declaration, isUsedAsSession) !== undefined;
+  return name !== null && sessionNamesIn(code, enclosingFunction(declaration) ?? declaration).has(name);
 }
 
-export function identifiersIn(root: ts.Node): readonly ts.Identifier[] {
-  const found: ts.Identifier[] = ts.isIdentifier(root) ? [root] : [];
+const sessionNamesIn = oncePerNode((code, root: ts.Node): ReadonlySet<string> => {
+  const names = new Set<string>();
   walk(root, (node) => {
-    if (ts.isIdentifier(node) && isReference(node)) found.push(node);
+    const chain = isInvocation(node) ? findChain(code, node) : null;
+    if (chain?.orm.sessions?.test(chain.links[0].type ?? '') === true) names.add(chain.receiver.getText());
   });
-  return found;
-}
+  return names;
+});

@@ -1,6 +1,7 @@
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { lineOf, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import type { Repeated } from '../stacks/repeated-clients.js';
 import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
 
@@ -115,23 +116,46 @@ export function levelsOf(step: Level): readonly Level[] {
 }
 
 /** Returns the nodes around a level's node, innermost first, up to its function or the span. */
-export function ancestorsOf({ frame, node }: Level): readonly ts.Node[] {
+export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
+  return statements === undefined
+    ? ancestorsInFunction(fn, node)
+    : getOrMake(ancestorsInSpan(statements), node, () => listAncestors(fn, node, statements));
+}
+
+const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));
+const ancestorsInSpan = oncePerObject((_: readonly ts.Node[]) => new Map<ts.Node, readonly ts.Node[]>());
+
+function listAncestors(fn: ts.Node, node: ts.Node, tops: readonly ts.Node[]): readonly ts.Node[] {
   const ancestors: ts.Node[] = [];
-  const isTop = (each: ts.Node): boolean => frame.statements?.includes(each) === true;
-  for (let each = node; each !== frame.fn && !isTop(each) && each.parent !== frame.fn; each = each.parent)
+  for (let each = node; each !== fn && !tops.includes(each) && each.parent !== fn; each = each.parent)
     ancestors.push(each.parent);
   return ancestors;
 }
 
+/** Returns the node of a frame that is the step, or that leads to it. Null if the step runs elsewhere. */
+export function nodeIn(step: Level, frame: Frame): ts.Node | null {
+  if (step.frame === frame) return step.node;
+  for (let each = step.frame; each.parent !== null; each = each.parent) if (each.parent === frame) return each.site;
+  return null;
+}
+
+/** Returns a search for the outermost level of a step that has a result. The steps of a frame share the search of its callers. */
+function outermost<Found>(find: (level: Level) => Found | null): (step: Level) => Found | null {
+  const above = oncePerObject(({ parent, site }: Frame): Found | null =>
+    parent === null || site === null ? null : search({ frame: parent, node: site }),
+  );
+  const search = (step: Level): Found | null => above(step.frame) ?? find(step);
+  return search;
+}
+
 /** Whether a step runs inside a node of a frame, directly or through calls. */
 export function isUnder(step: Level, { frame, node }: Level): boolean {
-  return levelsOf(step).some(
-    (level) => level.frame === frame && level.node.pos >= node.pos && level.node.end <= node.end,
-  );
+  const own = nodeIn(step, frame);
+  return own !== null && isInside(own, node);
 }
 
 export function isInFrame(step: Level, frame: Frame): boolean {
-  return levelsOf(step).some((level) => level.frame === frame);
+  return nodeIn(step, frame) !== null;
 }
 
 /** Whether a `throw` follows a node in its block. */
@@ -148,26 +172,32 @@ export function isBeforeThrow({ node, frame }: Level): boolean {
 
 /** Whether a step runs only after a failure, or in a `finally`. */
 export function isInFailurePath(step: Level): boolean {
-  return levelsOf(step).some(
-    (level) =>
-      level.frame.kind === 'catch' ||
-      ancestorsOf(level).some(
-        (node) => ts.isCatchClause(node) || (ts.isTryStatement(node.parent) && node.parent.finallyBlock === node),
-      ),
-  );
+  return findFailurePath(step) !== null;
 }
+
+const findFailurePath = outermost((level) =>
+  level.frame.kind === 'catch' || hasFailureBlock(ancestorsOf(level)) ? level : null,
+);
+
+const hasFailureBlock = oncePerObject((nodes: readonly ts.Node[]) =>
+  nodes.some((node) => ts.isCatchClause(node) || (ts.isTryStatement(node.parent) && node.parent.finallyBlock === node)),
+);
 
 /** Whether one loop repeats both steps. */
 export function sharesLoop(one: Level, other: Level): boolean {
-  return levelsOf(one).some(
-    (level) =>
-      ((['map', 'for-each', 'retry'].includes(level.frame.kind) || level.frame.isRecursive === true) &&
-        isInFrame(other, level.frame)) ||
-      ancestorsOf(level).some(
-        (node) => ts.isIterationStatement(node, false) && isUnder(other, { frame: level.frame, node }),
-      ),
-  );
+  const loop = findOutermostLoop(one);
+  return loop !== null && (loop.node === loop.frame.fn ? isInFrame(other, loop.frame) : isUnder(other, loop));
 }
+
+/** Only for a finished trace, because `isRecursive` is set late. */
+const findOutermostLoop = oncePerObject(
+  outermost((level): Level | null => {
+    const { frame } = level;
+    const isRepeated = ['map', 'for-each', 'retry'].includes(frame.kind) || frame.isRecursive === true;
+    const node = isRepeated ? frame.fn : ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
+    return node === undefined ? null : { frame, node };
+  }),
+);
 
 /** The client as the call has it, with what earlier rewrites have put around it. */
 export function receiverOf({ call, client }: PublishStep): ts.Expression {
@@ -179,12 +209,14 @@ export function fileOf(node: ts.Node): string {
   return node.getSourceFile().fileName;
 }
 
-export function rangeOf(node: ts.Node): Span {
-  return { file: fileOf(node), start: node.getStart(), end: node.getEnd() };
-}
+export const rangeOf = oncePerObject((node: ts.Node): Span => ({
+  file: fileOf(node),
+  start: node.getStart(),
+  end: node.getEnd(),
+}));
 
 /** A node for a message: its text on one line, and its place. */
-export function describe(node: ts.Node): string {
+export const describe = oncePerObject((node: ts.Node): string => {
   const text = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.');
   return `'${text.length > 60 ? `${text.slice(0, 59)}…` : text}' (${fileOf(node)}:${lineOf(node)})`;
-}
+});

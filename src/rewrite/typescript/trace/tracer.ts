@@ -1,21 +1,13 @@
 import type { Finding, FunctionRef, ResolvedCall } from '../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import {
-  decoratorsOf,
-  findIn,
-  isAsync,
-  isFunctionNode,
-  isInside,
-  unwrap,
-  type FunctionNode,
-} from '../../../editing/ast.js';
+import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents } from './background.js';
 import { awaitedCallback, callbackKind } from './callbacks.js';
 import { Code } from './code.js';
-import { answersCaller, externalRole, isAssertion, methodOf } from './external-calls.js';
+import { answersCaller, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
@@ -33,12 +25,13 @@ import {
   type FrameKind,
   type Step,
 } from './trace.js';
-import { isRejection, useOf } from './uses.js';
+import { useOf } from './uses.js';
 import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { asyncOptionOf, listenerKind } from './listeners.js';
 import { roleInSubscriber } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
+import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
 
 /** More calls than this in one span are not followed. */
 const MAX_CALLS = 5_000;
@@ -67,13 +60,16 @@ export class Tracer {
   }
 
   private visit(node: ts.Node, frame: Frame): void {
-    if (ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return;
+    for (const each of actionsIn(node)) this.visitAction(each, frame);
+  }
+
+  private visitAction(node: ts.Node, frame: Frame): void {
     if (isInvocation(node)) return this.visitStart(node, frame);
-    if (ts.isNewExpression(node) && node.expression.getText().endsWith('Promise')) {
+    if (isNewPromise(node)) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
       return;
     }
-    node.forEachChild((child) => this.visit(child, frame));
+    for (const each of actionsBelow(node)) this.visitAction(each, frame);
     if (ts.isThrowStatement(node)) this.steps.push({ kind: 'throw', node, frame });
     if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
     if (ts.isYieldExpression(node) && frame.parent === null)
@@ -92,6 +88,7 @@ export class Tracer {
     const { reasons, questions } = this.verdict;
     const before = { steps: this.steps.length, reasons: reasons.length, questions: questions.length };
     this.visitCall(node, frame);
+    if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
     const inner = this.steps.slice(before.steps);
     if (!this.code.isJoined || this.calls >= MAX_CALLS || inner.some((step) => step.frame === frame && isQuery(step)))
       return;
@@ -140,27 +137,23 @@ export class Tracer {
         'Too much code runs between the first write and the publish to check it. Move the write next to the publish.',
       );
     if (this.calls >= MAX_CALLS) return;
-    const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
-    const chain = isContinued ? null : findChain(this.code, node);
+    const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null && !(this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service)))
       return this.visitQuery(chain, frame);
     if (chain !== null) return this.visitOtherDatabase(chain, frame);
     if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
-    const generated = this.code.generatedName(node);
     if (generated !== null) return this.visitGenerated(generated, node, frame);
     const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
-    this.visit(node.expression, frame);
-    for (const argument of node.arguments) this.visit(argument, frame);
-    const call = this.code.resolved(node);
-    if (isRejection(node)) this.steps.push({ kind: 'throw', node, frame });
-    if (call?.deliveries === undefined && this.visitPublish(node, node, frame)) return;
+    for (const operand of operands) this.visitAction(operand, frame);
+    if (isRejected) this.steps.push({ kind: 'throw', node, frame });
+    if (call?.effects.publish === true && call.deliveries === undefined && this.visitPublish(node, node, frame)) return;
     if (this.isSubscriber && call !== undefined && writesToDynamoDb(call)) return this.addOtherWrite(node, frame);
-    const inferred = inferQuery(this.code, node, this.verdict);
+    const inferred = call?.callee.kind === 'project' ? null : inferQuery(this.code, node, this.verdict);
     if (inferred !== null) return void this.steps.push({ ...inferred, frame });
     if (call?.callee.kind === 'project') this.visitFunctions(call.callee.functions, node, frame);
     else if (call?.deliveries !== undefined) return this.visitListeners(call, node, frame);
     else this.visitForeign(node, call, frame);
-    if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, this.steps.slice(before));
+    if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, before);
   }
 
   private visitQuery(chain: Chain, frame: Frame): void {
@@ -267,7 +260,7 @@ export class Tracer {
 
   private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: Frame): void {
     const before = this.steps.length;
-    const functions = refs.flatMap(({ span }) => this.code.functionAt(span) ?? []);
+    const functions = refs.map(({ span }) => this.code.functionAt(span)).filter((fn) => fn !== null);
     const callees = calleesOf(this.code, node, frame, functions);
     const isGiven = parameterOf(node.expression) !== null;
     if (isGiven || callees.length < functions.length) this.contextual += 1;
@@ -278,9 +271,9 @@ export class Tracer {
   /** A call that neither queries nor publishes is one step, whatever it does inside. */
   private collapse(before: number, node: ts.CallExpression, frame: Frame): void {
     const inner = this.steps.slice(before);
-    const roles = inner.flatMap((step) => (step.kind === 'external' ? step.role : []));
-    if (inner.some((step) => isQuery(step) || isPublish(step)) || roles.length === 0) return;
-    if (roles.includes('background')) return;
+    if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return;
+    const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
+    if (roles.length === 0 || roles.includes('background')) return;
     // A value that is returned and used at once is no promise.
     const { kind, isStarted } = useOf(node);
     const isPlainValue = (step: Step): boolean =>
@@ -306,21 +299,22 @@ export class Tracer {
       return;
     }
     const [before, contextual] = [this.steps.length, this.contextual];
+    const { isTransactional, decorator } = readDecorators(fn);
     // A joined pool makes a savepoint of an ambient transaction without options.
-    const isAmbient = this.code.isJoined && decoratorsOf(fn).some((each) => each.getText() === '@Transactional()');
+    const isAmbient = this.code.isJoined && isTransactional;
     const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
     const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
     if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
+    if (this.steps.length === before && this.contextual === contextual) this.inert.add(fn);
+    if (fn.asteriskToken === undefined && decorator === undefined) return;
     const inner = this.steps.slice(before);
-    if (inner.length === 0 && this.contextual === contextual) this.inert.add(fn);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
         'generator',
         `${describe(site)} runs a generator that yields its promises. Make it async, and await them.`,
       );
-    const decorator = decoratorsOf(fn).find(changesRun);
     if (decorator !== undefined && !isAmbient && !startsLater && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
         'helper-decorated',
@@ -383,22 +377,18 @@ export class Tracer {
   }
 
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
-    if (isAssertion(node)) return void this.steps.push({ kind: 'throw', node, frame });
-    const usual = externalRole(node, call);
+    const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
+    if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
     const role = this.isSubscriber
       ? roleInSubscriber(usual, node, frame)
       : answersCaller(node, frame)
         ? 'answer'
         : usual;
     const before = this.steps.length;
-    const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
-    const callbacks = node.arguments.map(unwrap).flatMap((given, index) => {
-      const [tracked] = this.code.generatedName(given) === 'waitFor' ? (given as ts.CallExpression).arguments : [];
-      const written = tracked ?? given;
-      const mayRun = hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null;
-      return (mayRun ? this.callbacksOf(written, frame) : []).map((argument) => ({ index, written, argument }));
-    });
-    if (hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
+    const callbacks = runnable.flatMap(({ index, written }) =>
+      this.callbacksOf(written, frame).map((argument) => ({ index, written, argument })),
+    );
+    if (call !== undefined && hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
     for (const { index, written, argument } of callbacks) {
       const isAmbient =
         this.code.isJoined &&
@@ -459,9 +449,12 @@ export class Tracer {
   }
 
   /** The analysis follows calls that this walk does not, such as through `apply`. What it saw there must not be missed. */
-  private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, steps: readonly Step[]): void {
-    if (call === undefined || this.verdict.reasons.length > 0) return;
+  private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
+    // A function that is already being traced, or a callback of another caller, has no steps here.
+    if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const { read, write, publish } = call.effects;
+    if (!read && !write && !publish) return;
+    const steps = this.steps.slice(before);
     // The calls in a callback that was traced have had their own check.
     if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return;
     // A read takes part through a joined pool, and the owner is asked about the call that makes it.
@@ -471,20 +464,12 @@ export class Tracer {
     const isOwn = this.findings.some((each) =>
       [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
     );
-    // A function that is already being traced, or a callback of another caller, has no steps here.
-    if (call.callee.kind === 'project' || isOwn || !(lacksQuery || lacksPublish)) return;
+    if (isOwn || !(lacksQuery || lacksPublish)) return;
     this.verdict.refuse(
       'unknown-call',
       `${describe(node)} ${lacksQuery ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
     );
   }
-}
-
-/** The name of an event is no option of its listener. */
-function changesRun({ expression }: ts.Decorator): boolean {
-  const isListener = ts.isCallExpression(expression) && expression.expression.getText() === 'OnEvent';
-  const parts = isListener ? expression.arguments.slice(1) : [expression];
-  return parts.some((part) => /Transaction|RequestContext|async|nextTick|promisify/.test(part.getText()));
 }
 
 function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.FunctionExpression {

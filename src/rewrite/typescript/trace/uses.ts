@@ -1,6 +1,7 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
-import { findVariable, isReference } from '../../../editing/scope.js';
+import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 
 /** What the code does with the value of an expression. */
 export interface Use {
@@ -22,7 +23,7 @@ const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchE
 const OBSERVERS = /^(?:lastValueFrom|firstValueFrom)$/;
 
 /** Follows a promise outwards, through casts, continuations, `Promise.all` and one variable. */
-export function useOf(start: ts.Node): Use {
+export const useOf = oncePerObject((start: ts.Node): Use => {
   const swallowers: ts.CallExpression[] = [];
   let isRead = false;
   let isStarted = false;
@@ -60,7 +61,7 @@ export function useOf(start: ts.Node): Use {
       node = later;
     }
   }
-}
+});
 
 /** `for await (… of node)` and `yield* node` wait for each step of a generator. */
 function isIterated(node: ts.Node): boolean {
@@ -110,16 +111,13 @@ function pushedInto(push: ts.CallExpression): ts.Node | null {
 function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   const fn = enclosingFunction(after);
   if (!ts.isIdentifier(name) || fn === null) return null;
-  const references: ts.Identifier[] = [];
-  walk(fn, (node) => {
-    const isSame =
-      ts.isIdentifier(node) &&
-      node.text === name.text &&
+  const references = identifiersIn(fn).filter(
+    (node) =>
       node.pos >= after.end &&
-      isReference(node) &&
-      findVariable(node, name.text) === findVariable(name, name.text);
-    if (isSame && !/\.(?:push|length)$/.test(node.parent.getText())) references.push(node);
-  });
+      node.text === name.text &&
+      findVariable(node, name.text) === findVariable(name, name.text) &&
+      !/\.(?:push|length)$/.test(node.parent.getText()),
+  );
   const [only] = references;
   return only !== undefined && references.length === 1 && enclosingFunction(only) === fn ? only : null;
 }
@@ -151,13 +149,13 @@ export function isRejection(node: ts.Node): boolean {
 }
 
 /** Whether a node has a `return`, `break` or `continue` of its own function that is not a rejection. */
-export function hasExit(root: ts.Node): boolean {
+export const hasExit = oncePerObject((root: ts.Node): boolean => {
   const fn = enclosingFunction(root);
   const isExit = (node: ts.Node): boolean =>
     (ts.isBreakOrContinueStatement(node) || (ts.isReturnStatement(node) && !alwaysFails(node))) &&
     enclosingFunction(node) === fn;
   return findIn(root, isExit) !== undefined;
-}
+});
 
 /** Whether nothing else of a function runs after a node, `catch` blocks aside. */
 export function isTail(node: ts.Node, fn: ts.Node): boolean {

@@ -2,11 +2,10 @@ import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { noAckNote } from '../../rules/automatic-ack.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
-import { findVariable } from '../../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { methodOf } from '../../trace/external-calls.js';
 import { isInFinally } from '../../rules/lock-shapes.js';
 import type { PlanState } from '../../rules/plan-state.js';
-import { identifiersIn } from '../../trace/span.js';
 import { describe, isBeforeThrow, isPublish, type Step } from '../../trace/trace.js';
 import { useOf } from '../../trace/uses.js';
 

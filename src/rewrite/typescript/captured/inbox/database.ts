@@ -2,7 +2,7 @@ import { ts } from '../../../../core/typescript.js';
 import type { ClientSource, RouteImport } from '../../../../templates/route-file.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
-import { findVariable, freeName, moduleNames } from '../../../../editing/scope.js';
+import { findVariable, freeName, identifiersIn, moduleNames } from '../../../../editing/scope.js';
 import { isCommonJs } from '../../../../editing/requires.js';
 import { indentAt, quoted } from '../../../../editing/style.js';
 import { ormRewriters } from '../../stacks/orms.js';
@@ -11,7 +11,6 @@ import { findClientSource, importOf, NEST_CLASSES } from '../../trace/client-sou
 import type { Code } from '../../trace/code.js';
 import { follow, injectionsOf } from '../../trace/constants.js';
 import { isLoaded, sourcesOf } from '../../trace/sources.js';
-import { identifiersIn } from '../../trace/span.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
 import { toPoolSteps } from './pool-roots.js';

@@ -9,16 +9,15 @@ import {
   unwrap,
   type FunctionNode,
 } from '../../../../editing/ast.js';
-import { findVariable, freeName, takenNames } from '../../../../editing/scope.js';
+import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
 import { indentAt } from '../../../../editing/style.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
 import type { ScopeEdits } from '../scope-edits.js';
-import { identifiersIn } from '../../trace/span.js';
 import { describe, fileOf } from '../../trace/trace.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import { findStrippedClass, parameterDecorator } from '../../rules/stripped-id.js';
-import { sourcesOf } from '../../trace/sources.js';
+import { isInSources } from '../../trace/sources.js';
 
 /** Where a subscriber handles one message, and what it knows that message by. */
 export interface Delivery {
@@ -189,7 +188,7 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | n
     const isPassedOn = identifiersIn(fn.body ?? fn).some(
       ({ text, parent }) => text === parameter.name.getText() && !ts.isPropertyAccessExpression(parent),
     );
-    const isRejected = sourcesOf(code).some(({ text }) => /forbidNonWhitelisted\s*:\s*true/.test(text));
+    const isRejected = isInSources(code, /forbidNonWhitelisted\s*:\s*true/);
     if (isPassedOn && isDecorated && !isRejected) whole = undefined;
     else addEventId(edits, stripped);
     if (isPassedOn && whole !== undefined)

@@ -2,7 +2,7 @@ import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { handlerQuestionId, type PlanState } from '../../rules/plan-state.js';
-import { sourcesOf } from '../../trace/sources.js';
+import { sourcesWith } from '../../trace/sources.js';
 import { describe } from '../../trace/trace.js';
 import { useOf } from '../../trace/uses.js';
 
@@ -34,10 +34,7 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
     );
     return null;
   }
-  const file =
-    bus === 'bullmq' && promised !== 'void'
-      ? sourcesOf(code).find(({ text }) => JOB_RESULT.test(text))?.file
-      : undefined;
+  const file = bus === 'bullmq' && promised !== 'void' ? sourcesWith(code, JOB_RESULT)[0]?.file : undefined;
   const reader =
     wrapper !== null
       ? `The result of ${describe(wrapper)} is used`

@@ -7,10 +7,9 @@ import {
   walk,
   type FunctionNode,
 } from '../../../../editing/ast.js';
-import { findVariable } from '../../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { identifiersIn } from '../../trace/span.js';
 import { sourcesOf } from '../../trace/sources.js';
 
 /**

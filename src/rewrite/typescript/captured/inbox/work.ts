@@ -1,10 +1,10 @@
 import { isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, type FunctionNode } from '../../../../editing/ast.js';
-import { assignedNames, declaredNames } from '../../../../editing/scope.js';
+import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
 import { canCommitSoFar } from '../../rules/plan-state.js';
 import type { Code } from '../../trace/code.js';
-import { findClosedSpan, identifiersIn, type StatementSpan } from '../../trace/span.js';
+import { findClosedSpan, type StatementSpan } from '../../trace/span.js';
 import { isInFailurePath, isPublish, isQuery, isWrite, levelsOf, rangeOf, type Step } from '../../trace/trace.js';
 
 /** Whether a duplicate has to skip a step. A read counts, as it may throw or branch on what the first delivery wrote. */

@@ -1,8 +1,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
-import { assignedNames, bindingNames, declaredNames } from '../../../../editing/scope.js';
+import { assignedNames, bindingNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
-import { identifiersIn } from '../../trace/span.js';
 import { describe } from '../../trace/trace.js';
 import type { Region } from './region.js';
 

@@ -1,11 +1,10 @@
 /** A duplicate passes over the work and runs the rest of the subscriber, which has to acknowledge it like the first delivery. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, walk, type FunctionNode } from '../../../../editing/ast.js';
-import { assignedNames, declaredNames, findVariable, isReference } from '../../../../editing/scope.js';
+import { assignedNames, declaredNames, findVariable, identifiersIn, isReference } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
 import { isInFinally } from '../../rules/lock-shapes.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { identifiersIn } from '../../trace/span.js';
 import { describe } from '../../trace/trace.js';
 import { usesDatabase } from '../handler/calls.js';
 import { isLogStatement } from '../statements.js';

@@ -4,11 +4,10 @@ import type { Finding } from '../../../../core/finding.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { findVariable, referencedNames } from '../../../../editing/scope.js';
+import { findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';
 import { guardNotWithheld } from './withheld.js';
 import { isLogging } from '../../trace/external-calls.js';
 import { describe } from '../../trace/trace.js';
-import { identifiersIn } from '../../trace/span.js';
 
 /**
  * Guards: on the way from the handler down to the publish, every function passes the message on, always and as it is. One that picks

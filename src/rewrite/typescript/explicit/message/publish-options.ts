@@ -4,11 +4,10 @@ import { isWithin } from '../../../../core/place.js';
 import { isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { assignedNames, findVariable } from '../../../../editing/scope.js';
+import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
 import { calledBy } from '../../trace/origins.js';
-import { identifiersIn } from '../../trace/span.js';
 import { describe, fileOf, rangeOf } from '../../trace/trace.js';
 import { asWritten, publishersOf } from './publishers.js';
 

@@ -6,12 +6,12 @@ import { findVariable, moduleNames } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
 import { findOrmRewriter } from '../../stacks/orms.js';
 import { Code } from '../../trace/code.js';
-import { topLevel } from '../../trace/constants.js';
 import { findPools } from '../../trace/pools.js';
 import { callsOf, usesDatabase, type LocatedCall } from '../handler/calls.js';
 import type { Subject } from '../judge.js';
 import { guardDecorated, injectMember, type Owner } from './injection.js';
 import { fieldsOf } from './members.js';
+import { topLevel } from '../../trace/top-level.js';
 
 /** A handler or subscriber, with the edits of its rewrite. */
 export interface EditedFunction extends Subject {

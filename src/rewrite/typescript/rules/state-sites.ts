@@ -1,0 +1,104 @@
+/** The places in a function that matter for its shared state. They are read once for all findings. */
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { oncePerNode, type Code } from '../trace/code.js';
+import { findChain, isInvocation } from '../trace/queries.js';
+import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
+
+export interface Change {
+  readonly node: ts.Node;
+  /** The calls that lead to it. */
+  readonly calls: readonly ts.Node[];
+}
+
+export type Event =
+  | { readonly kind: 'write' }
+  | (Change & { readonly kind: 'release' | 'mark' })
+  | (Change & { readonly kind: 'access'; readonly access: StateAccess });
+
+export const WRITE: Event = { kind: 'write' };
+/** Where a function runs a callback, which writes for some of its callers. */
+export const CALLBACK_WRITE: Event = { kind: 'write' };
+
+/** A node that has an event, or that a trace may have as a write. Its parts run in the order of these fields. */
+export interface Site {
+  readonly node: ts.Node;
+  readonly inner: readonly Site[];
+  readonly waits: readonly StateAccess[];
+  readonly callees: readonly FunctionNode[];
+  readonly event: Event | null;
+}
+
+const NONE: readonly never[] = [];
+
+export const sitesIn = oncePerNode((code, root: ts.Node): readonly Site[] => {
+  const sites: Site[] = [];
+  const visit = (node: ts.Node): void => {
+    if (node.kind === ts.SyntaxKind.Identifier && !ts.isAwaitExpression(node.parent)) return;
+    if (!runsInPlace(code, node)) return;
+    const start = sites.length;
+    node.forEachChild(visit);
+    if (ts.isBlock(node)) return void sites.push(...releasesAfter(node.statements));
+    const waits = waitsOf(node);
+    const isCall = ts.isCallExpression(node);
+    const { callees, event } = isCall ? readCall(code, node) : { callees: NONE, event: accessEventOf(node) };
+    if (event !== null || waits.length > 0 || isInvocation(node) || ts.isAwaitExpression(node.parent))
+      sites.push({ node, inner: sites.length === start ? NONE : sites.splice(start), waits, callees, event });
+  };
+  visit(root);
+  return sites;
+});
+
+/** Returns the releases that follow a list of statements, or a function with these decorators. */
+export function releasesAfter(nodes: readonly ts.Node[]): readonly Site[] {
+  return nodes
+    .filter(holdsLock)
+    .map((node) => ({ node, inner: NONE, waits: NONE, callees: NONE, event: { kind: 'release', node, calls: NONE } }));
+}
+
+export const sitesOfFunction = oncePerNode((code, fn: FunctionNode): readonly Site[] =>
+  fn.body === undefined ? NONE : [...sitesIn(code, fn.body), ...releasesAfter(decoratorsOf(fn))],
+);
+
+/** A function that is written in place counts as running there. */
+function runsInPlace(code: Code, node: ts.Node): boolean {
+  if (ts.isFunctionDeclaration(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return false;
+  if (isFunctionNode(node)) return !ts.isVariableDeclaration(node.parent);
+  return !ts.isCallExpression(node) || code.generatedName(node) !== 'afterCommit';
+}
+
+function readCall(code: Code, node: ts.CallExpression): Pick<Site, 'callees' | 'event'> {
+  if (code.generatedName(node) !== null) return { callees: NONE, event: null };
+  const callee = code.resolved(node)?.callee;
+  const functions =
+    callee?.kind === 'project' ? callee.functions.flatMap(({ span }) => code.functionAt(span) ?? []) : NONE;
+  // The analysis lists every callback that a function is ever given. Those given here are inner sites.
+  const callees = functions.filter((fn) => !ts.isCallExpression(fn.parent));
+  return { callees, event: callEventOf(code, node, callees.length < functions.length) };
+}
+
+function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean): Event | null {
+  const { callee, effects } = code.resolved(node) ?? {};
+  if (passesRelease(node)) return { kind: 'release', node, calls: NONE };
+  if (effects?.write === true) return callee?.kind !== 'project' ? WRITE : runsCallback ? CALLBACK_WRITE : null;
+  if (effects?.read === true || findChain(code, node) !== null) return null;
+  if (releasesLock(node)) return { kind: 'release', node, calls: NONE };
+  return recordsProgress(node) ? { kind: 'mark', node, calls: NONE } : accessEventOf(node);
+}
+
+function accessEventOf(node: ts.Node): Event | null {
+  const access = accessOf(node);
+  return access === null ? null : { kind: 'access', node, calls: NONE, access };
+}
+
+/** `save().finally(release)` */
+function passesRelease({ expression, arguments: [given] }: ts.CallExpression): boolean {
+  const callee = unwrap(expression);
+  return (
+    ts.isPropertyAccessExpression(callee) &&
+    /^(?:finally|then)$/.test(callee.name.text) &&
+    given !== undefined &&
+    ts.isIdentifier(given) &&
+    /release|unlock/i.test(given.text)
+  );
+}

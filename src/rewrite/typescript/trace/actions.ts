@@ -1,0 +1,74 @@
+/** What the tracer needs to know of a function's code on any way that leads to it. It is read once for all findings. */
+import { oncePerObject } from '../../../core/memo.js';
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { outlineOf } from '../../../editing/outline.js';
+import { callbackKind } from './callbacks.js';
+import { oncePerNode } from './code.js';
+import { externalRole, isAssertion, methodOf } from './external-calls.js';
+import { findChain, isInvocation } from './queries.js';
+import { isRejection } from './uses.js';
+
+/** Whether a node can be a step, or lead to one. */
+function isAction(node: ts.Node): boolean {
+  return (
+    isInvocation(node) ||
+    isNewPromise(node) ||
+    ts.isThrowStatement(node) ||
+    ts.isAwaitExpression(node) ||
+    ts.isYieldExpression(node) ||
+    (ts.isForOfStatement(node) && node.awaitModifier !== undefined)
+  );
+}
+
+function isDefinition(node: ts.Node): boolean {
+  return ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node);
+}
+
+export function isNewPromise(node: ts.Node): node is ts.NewExpression {
+  return ts.isNewExpression(node) && node.expression.getText().endsWith('Promise');
+}
+
+export const actionsBelow = outlineOf(isAction, isDefinition);
+
+/** Returns the outermost actions of a node, which may be one itself. */
+export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
+  isDefinition(node) ? [] : isAction(node) ? [node] : actionsBelow(node),
+);
+
+export const readCall = oncePerNode((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
+  const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
+  return {
+    call: code.resolved(node),
+    chain: isContinued ? null : findChain(code, node),
+    generated: code.generatedName(node),
+    /** The actions in its callee and its arguments. */
+    operands: actionsBelow(node),
+    isRejected: isRejection(node),
+  };
+});
+
+/** For a call that runs no function of the project directly. */
+export const readForeignCall = oncePerNode((code, node: ts.CallExpression) => {
+  const call = code.resolved(node);
+  const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
+  const runnable = node.arguments.map(unwrap).flatMap((given, index) => {
+    const [tracked] = ts.isCallExpression(given) && code.generatedName(given) === 'waitFor' ? given.arguments : [];
+    const written = tracked ?? given;
+    return hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null ? { index, written } : [];
+  });
+  return { asserts: isAssertion(node), usual: externalRole(node, call), hasEffects, runnable };
+});
+
+export const readDecorators = oncePerObject((fn: FunctionNode) => ({
+  isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),
+  /** One that changes when, or in which transaction, the function runs. */
+  decorator: decoratorsOf(fn).find(changesRun),
+}));
+
+/** The name of an event is no option of its listener. */
+function changesRun({ expression }: ts.Decorator): boolean {
+  const isListener = ts.isCallExpression(expression) && expression.expression.getText() === 'OnEvent';
+  const parts = isListener ? expression.arguments.slice(1) : [expression];
+  return parts.some((part) => /Transaction|RequestContext|async|nextTick|promisify/.test(part.getText()));
+}

@@ -1,0 +1,59 @@
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
+import { ts } from '../../../core/typescript.js';
+import type { Project } from '../../../editing/project.js';
+import type { Code } from './code.js';
+
+type Declaration = ts.VariableDeclaration | ts.EnumDeclaration;
+
+/** What gives a name its meaning in a file. `export *` has no names. */
+type Binding =
+  | { readonly name: string; readonly declaration: Declaration }
+  | { readonly name: string | null; readonly module: string; readonly exported?: string | undefined };
+
+const MAX_DEPTH = 6;
+
+const knownIn = oncePerPair((_project: Project, _file: string) => new Map<string, Declaration | null>());
+
+/** Returns the constant or enum that a name means at the top of a file, through imports and re-exports. */
+export function topLevel(code: Code, file: string, name: string, depth = 0): Declaration | null {
+  // Only the first two files are cached: an index file leads to hundreds of others, for each name.
+  if (depth > 1) return search(code, file, name, depth);
+  return getOrMake(knownIn(code.project, file), `${depth}${name}`, () => search(code, file, name, depth));
+}
+
+function search(code: Code, file: string, name: string, depth: number): Declaration | null {
+  const { project } = code;
+  const text = depth > MAX_DEPTH ? null : project.text(file);
+  const source = text !== null && (mayHideNames(project, file) || text.includes(name)) ? project.source(file) : null;
+  for (const binding of source === null ? [] : bindingsOf(source)) {
+    if (binding.name === null ? depth === 0 : binding.name !== name) continue;
+    if ('declaration' in binding) return binding.declaration;
+    const target = project.resolve(binding.module, file);
+    const found = target === null ? null : topLevel(code, target, binding.exported ?? name, depth + 1);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** Whether a file may bind a name that its text lacks, by `export *` or an escape. Any other need not be parsed. */
+const mayHideNames = oncePerPair((project: Project, file: string) =>
+  /export\s*(?:type\s*)?[*/]|\\u/.test(project.text(file) ?? ''),
+);
+
+const bindingsOf = oncePerObject(({ statements }: ts.SourceFile) => statements.flatMap(toBindings));
+
+function toBindings(statement: ts.Statement): readonly Binding[] {
+  if (ts.isEnumDeclaration(statement)) return [{ name: statement.name.getText(), declaration: statement }];
+  if (ts.isVariableStatement(statement))
+    return statement.declarationList.declarations.map((declaration) => ({
+      name: declaration.name.getText(),
+      declaration,
+    }));
+  const isLink = ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement);
+  if (!isLink || statement.moduleSpecifier === undefined || !ts.isStringLiteral(statement.moduleSpecifier)) return [];
+  const module = statement.moduleSpecifier.text;
+  const clause = ts.isImportDeclaration(statement) ? statement.importClause?.namedBindings : statement.exportClause;
+  if (clause === undefined) return ts.isExportDeclaration(statement) ? [{ name: null, module }] : [];
+  if (!ts.isNamedImports(clause) && !ts.isNamedExports(clause)) return [];
+  return clause.elements.map(({ name, propertyName }) => ({ name: name.text, module, exported: propertyName?.text }));
+}
