@@ -1,10 +1,11 @@
+import { oncePerPair } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { applyEdits, type Edit } from '../core/edit.js';
 import type { Workspace } from '../workspace/workspace.js';
-import type { Analysis } from '../analysis/analysis.js';
 import { refuseEdit } from './refusal.js';
 import { printWidth, styleOf, type TextStyle } from './style.js';
 import { parseScript } from '../frontends/typescript/parse.js';
+import { whileUnchanged } from '../workspace/while-unchanged.js';
 
 /** One file that is being rewritten. */
 export interface EditedFile {
@@ -20,6 +21,9 @@ export interface NeededImport {
   readonly module: string;
 }
 
+const widthOf = whileUnchanged(printWidth);
+const styleOfSource = oncePerPair(({ text }: ts.SourceFile, width: number) => styleOf(text, width));
+
 /** Collects the edits of one rewrite over all of its files. */
 export class EditSet {
   private readonly collected: Edit[] = [];
@@ -27,10 +31,7 @@ export class EditSet {
   /** Names that files will need, by file. */
   readonly imports = new Map<string, NeededImport[]>();
 
-  constructor(
-    readonly workspace: Workspace,
-    private readonly analysis: Analysis | null,
-  ) {}
+  constructor(readonly workspace: Workspace) {}
 
   /** The file as it is before the edits. Refuses when it is not one of the project's. */
   open(file: string): EditedFile {
@@ -38,8 +39,8 @@ export class EditSet {
     if (known !== undefined) return known;
     const text = this.workspace.read(file);
     if (text === null) refuseEdit('helper-unresolved', `'${file}' can not be read.`);
-    const source = this.analysis?.facts.has(file) === true ? parseOnce(file, text) : parse(file, text);
-    const opened: EditedFile = { file, text, source, style: styleOf(text, printWidth(this.workspace, file)) };
+    const source = parseOnce(file, text);
+    const opened: EditedFile = { file, text, source, style: styleOfSource(source, widthOf(this.workspace, file)) };
     this.opened.set(file, opened);
     return opened;
   }

@@ -1,3 +1,4 @@
+import { oncePerPair } from '../core/memo.js';
 import { isCode, type ModuleResolver } from '../ir/modules.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { ts } from '../core/typescript.js';
@@ -173,9 +174,9 @@ export function specifierOf(project: Project, from: string, to: string, source: 
 }
 
 /** Returns a resolver that also finds a file which the rewrite is about to create. */
-function resolverWith({ workspace, resolve }: Project, file: string): ModuleResolver {
-  return workspace.read(file) === null ? moduleResolver(overlay(workspace, new Map([[file, '']]))) : resolve;
-}
+const resolverWith = oncePerPair(({ workspace, resolve }: Project, file: string): ModuleResolver =>
+  workspace.read(file) === null ? moduleResolver(overlay(workspace, new Map([[file, '']]))) : resolve,
+);
 
 /** The longest path that a specifier and the file it means end with. */
 function sharedEnd(specifier: string, file: string): { readonly path: string; readonly extension: string } | null {

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
-import type { Workspace } from '../workspace/workspace.js';
+import { filesIn, type Workspace } from '../workspace/workspace.js';
 import {
   declaredVersion,
   findTsconfig,
@@ -15,6 +15,7 @@ import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 import { findRange } from '../workspace/ranges.js';
 import { hasOldTypeorm } from './old-typeorm.js';
+import { whileUnchanged } from '../workspace/while-unchanged.js';
 
 /** What generated code takes over from the code around it. */
 export interface CodeStyle {
@@ -51,35 +52,34 @@ const sampleSize = 60;
 const importPattern = /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"])([^'"\n]+)\1/gm;
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
-export function codeStyleOf(
-  workspace: Workspace,
-  service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>,
-): CodeStyle {
-  const { root, outbox } = service;
-  const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { root, outbox });
-  const ending = language === 'ts' ? /\.[cm]?tsx?$/ : /\.[cm]?jsx?$/;
-  const prefix = service.root === '.' ? '' : `${service.root}/`;
-  const sources = workspace.files().filter((file) => file.startsWith(prefix) && ending.test(file));
-  const count = countImports(workspace, sources);
-  const common = {
-    quotes: count.double > count.single ? ('double' as const) : ('single' as const),
-    ...librariesOf(workspace, prefix),
-    ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
-    ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
-    ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
-    ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
-  };
-  if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
-  // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
-  const own = sources.filter((file) => outbox === undefined || !isInFolder(file, outbox));
-  if (importsTypeScript(workspace, root, own.length === sources.length ? count : countImports(workspace, own)))
-    return { importExtension: '.ts', ...common };
-  return {
-    importExtension:
-      count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
-    ...common,
-  };
-}
+export const codeStyleOf = whileUnchanged(
+  (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>): CodeStyle => {
+    const { root, outbox } = service;
+    const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { root, outbox });
+    const ending = language === 'ts' ? /\.[cm]?tsx?$/ : /\.[cm]?jsx?$/;
+    const prefix = service.root === '.' ? '' : `${service.root}/`;
+    const sources = filesIn(workspace, root).filter((file) => ending.test(file));
+    const count = countImports(workspace, sources);
+    const common = {
+      quotes: count.double > count.single ? ('double' as const) : ('single' as const),
+      ...librariesOf(workspace, prefix),
+      ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
+      ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
+      ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
+      ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
+    };
+    if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
+    // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
+    const own = sources.filter((file) => outbox === undefined || !isInFolder(file, outbox));
+    if (importsTypeScript(workspace, root, own.length === sources.length ? count : countImports(workspace, own)))
+      return { importExtension: '.ts', ...common };
+    return {
+      importExtension:
+        count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
+      ...common,
+    };
+  },
+);
 
 /** The manifest comes first, so that the code is the same before and after an install. */
 function oldTypeScriptOf(

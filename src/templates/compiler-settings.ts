@@ -6,6 +6,7 @@ import { foldersUp, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxLanguage } from './language.js';
 import { librariesOf } from '../workspace/prisma.js';
+import { whileUnchanged } from '../workspace/while-unchanged.js';
 
 /** Major and minor version. */
 export type Version = readonly [number, number];
@@ -137,13 +138,15 @@ export function findOldSettings(workspace: Workspace, service: Pick<ServiceConfi
 const oldestDrivers = { mongoose: 6, mongodb: 4 } as const;
 
 /** With version 3 of MongoDB's driver, neither a session nor a collection leads to its client, so no write would join a scope. */
-export function findOldDriver(workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] {
-  if (orm !== 'mongoose' && orm !== 'mongodb') return [];
-  const [major = Infinity] = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm) ?? [];
-  if (major >= oldestDrivers[orm]) return [];
-  const message = `The generated code needs ${orm} ${oldestDrivers[orm]} or later, and '${root}' has version ${major}. Raise '${orm}' in package.json and install it.`;
-  return [{ code: 'database-unsupported', message }];
-}
+export const findOldDriver = whileUnchanged(
+  (workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] => {
+    if (orm !== 'mongoose' && orm !== 'mongodb') return [];
+    const [major = Infinity] = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm) ?? [];
+    if (major >= oldestDrivers[orm]) return [];
+    const message = `The generated code needs ${orm} ${oldestDrivers[orm]} or later, and '${root}' has version ${major}. Raise '${orm}' in package.json and install it.`;
+    return [{ code: 'database-unsupported', message }];
+  },
+);
 
 /** Returns the tsconfig if it compiles to ES5, which cannot iterate over a Map or Set, and fails `instanceof` for subclasses of Error. */
 export function findOldTarget(workspace: Workspace, root: string): Tsconfig | null {

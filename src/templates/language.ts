@@ -1,7 +1,8 @@
 import type { ServiceConfig } from '../core/config.js';
 import { isNodeModule } from '../workspace/module-kind.js';
-import { isInFolder, isOfTests, joinPath } from '../workspace/paths.js';
-import type { Workspace } from '../workspace/workspace.js';
+import { isOfTests, joinPath } from '../workspace/paths.js';
+import { filesIn, type Workspace } from '../workspace/workspace.js';
+import { whileUnchanged } from '../workspace/while-unchanged.js';
 
 /** TypeScript, or JavaScript as ES modules or as CommonJS. */
 export type Language = 'ts' | 'esm' | 'cjs';
@@ -13,11 +14,11 @@ const moduleSyntax = /^(?:import\s+[\w{*'"]|export\s+[\w{*])/m;
 const commonJsSyntax = /\brequire\(|\bmodule\.exports\b|^exports\./m;
 
 /** Returns the language of a service's generated code: that of the code it has already, else that of its sources. */
-export function outboxLanguage(workspace: Workspace, service: Placed): Language {
+export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Placed): Language => {
   const present = ['rows', 'store', 'inbox'].map((name) => findCodeFile(workspace, service, name)).find(Boolean);
   if (present?.endsWith('.ts') === true) return 'ts';
   if (present != null) return moduleSyntax.test(workspace.read(present) ?? '') ? 'esm' : 'cjs';
-  const files = workspace.files().filter((file) => isInFolder(file, service.root) && /\.[cm]?[jt]sx?$/.test(file));
+  const files = filesIn(workspace, service.root).filter((file) => /\.[cm]?[jt]sx?$/.test(file));
   const own = files.filter((file) => !isOfTests(file) && !/\.config\.\w+$/.test(file));
   const sources = own.length > 0 ? own : files;
   const typed = sources.filter((file) => /tsx?$/.test(file)).length;
@@ -32,7 +33,7 @@ export function outboxLanguage(workspace: Workspace, service: Placed): Language 
   const modules = texts.filter((text) => moduleSyntax.test(text));
   const scripts = texts.filter((text) => !moduleSyntax.test(text) && commonJsSyntax.test(text));
   return modules.length > scripts.length ? 'esm' : 'cjs';
-}
+});
 
 /** Returns the path of a generated file such as `store` or `relay/rows`, in either language; null if it is missing. */
 export function findCodeFile(

@@ -1,3 +1,4 @@
+import { oncePerText } from '../core/memo.js';
 import path from 'node:path';
 import { ts } from '../core/typescript.js';
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
@@ -316,7 +317,7 @@ export function adapt(text: string, style: CodeStyle): string {
 }
 
 /** Single-quoted strings become double-quoted, except where that would need an escape (what Prettier does, too). */
-function withDoubleQuotes(text: string): string {
+const withDoubleQuotes = oncePerText((text: string): string => {
   const source = ts.createSourceFile('template.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
   const starts: { readonly start: number; readonly end: number }[] = [];
   const visit = (node: ts.Node): void => {
@@ -331,4 +332,4 @@ function withDoubleQuotes(text: string): string {
     if (!inner.includes('"')) result = `${result.slice(0, start)}"${inner.replaceAll("\\'", "'")}"${result.slice(end)}`;
   }
   return result;
-}
+});

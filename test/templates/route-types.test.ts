@@ -55,7 +55,7 @@ describe('a route that a rewrite adds', () => {
     ['single', "'"],
   ] as const)('has the quotes of a file without imports: %s', (quotes, quote) => {
     const text = renderRoutes({ importExtension: '', quotes }, []);
-    const edits = new EditSet(memoryWorkspace({ 'routes.ts': text }), null);
+    const edits = new EditSet(memoryWorkspace({ 'routes.ts': text }));
     addRoutes(edits, 'routes.ts', [{ type: 'order.placed', fields: [['transport', 'nest']] }]);
     expect(applyEdits(text, edits.all())).toContain(
       `${quote}order.placed${quote}: { transport: ${quote}nest${quote} }`,

@@ -89,7 +89,7 @@ function extended(
       code: 'name-taken',
       message: `'${clash.name}' means something else in '${file}'. Rename it there: the table needs the '${clash.name}' of '${clash.module}'.`,
     };
-  const edits = new EditSet(workspace, null);
+  const edits = new EditSet(workspace);
   for (const { name, module } of needed) edits.need(file, name, module);
   const { eol } = edits.open(file).style;
   edits.insert(file, before.length, `${before.endsWith('\n') ? '' : eol}${eol}${content.replaceAll('\n', eol)}`);

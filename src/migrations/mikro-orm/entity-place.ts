@@ -96,7 +96,7 @@ export function registration(
   );
   if (listed?.kind !== 'list' || !/\bimport\b/.test(config.text))
     return tell(`'${config.file}' does not list '${className}' by itself: add it to the entities there; ${known}`);
-  const edits = new EditSet(workspace, null);
+  const edits = new EditSet(workspace);
   const last = listed.node.elements.at(-1);
   const isBroken = /\n/.test(listed.node.getText(config.source));
   const indent =

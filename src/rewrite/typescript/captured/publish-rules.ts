@@ -170,17 +170,17 @@ function waitForLateCapture(
   flow: Flow,
   deferred: ReadonlySet<Step>,
 ): void {
-  if (flow.detached.length === 0 && flow.lost === null) return;
-  const { positionOf } = indexOf(steps);
-  const index = positionOf(step);
-  const pauses = steps.filter(
-    (each, at) => each.kind === 'await' && !deferred.has(each) && (at < index || sharesLoop(each, step)),
-  );
+  const index = indexOf(steps).positionOf(step);
   const isOwn = (pause: Step): boolean =>
     isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
-    pauses.some(
-      (pause) => pause.frame !== level.frame && isUnder(pause, level) && (positionOf(pause) < index || !isOwn(pause)),
+    steps.some(
+      (pause, at) =>
+        pause.kind === 'await' &&
+        pause.frame !== level.frame &&
+        isUnder(pause, level) &&
+        !deferred.has(pause) &&
+        (at < index || (sharesLoop(pause, step) && !isOwn(pause))),
     );
   for (const level of flow.detached.filter(isLate)) edits.wrap(level.callback ?? level.node, 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))

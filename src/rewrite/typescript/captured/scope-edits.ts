@@ -14,7 +14,7 @@ import { addLoads, addRequires, isCommonJs } from '../../../editing/requires.js'
 import { findVariable } from '../../../editing/scope.js';
 import { indentAt, quoted } from '../../../editing/style.js';
 import { isEmit } from '../trace/listeners.js';
-import type { Code } from '../trace/code.js';
+import { oncePerView, type Code } from '../trace/code.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../workspace/libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
 import type { Verdict } from '../../engine/verdict.js';
@@ -59,7 +59,7 @@ export class ScopeEdits implements SpanEdits {
     private readonly code: Code,
     private readonly verdict: Verdict,
   ) {
-    this.set = new EditSet(code.context.workspace, null);
+    this.set = new EditSet(code.context.workspace);
   }
 
   /** Returns true the first time it is asked about a node: a helper can be reached by several calls. */
@@ -145,6 +145,7 @@ export class ScopeEdits implements SpanEdits {
 
   /** Imports a name from a file of the outbox folder, given without extension. A shared library gets a folder of its own. */
   need(at: ts.Node, name: string, stem: string): void {
+    if (!this.isNew(at, `${name} from ${stem}`)) return;
     const declared = findVariable(at, name);
     if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
@@ -203,7 +204,7 @@ export class ScopeEdits implements SpanEdits {
     const files = steps
       .filter((step) => (isQuery(step) && !this.code.isJoined) || isPublish(step))
       .map(({ node }) => fileOf(node));
-    const shared = [...new Set(files)].filter((file) => !canImportOutbox(workspace, service, file));
+    const shared = [...new Set(files)].filter((file) => !isOwnFile(this.code, file));
     if (shared.length === 0) return;
     if (sharedPoolOf(workspace, service) === null) this.load(handler, 'capture');
     if (!this.code.isJoined) this.load(handler, 'enlist');
@@ -254,16 +255,16 @@ export class ScopeEdits implements SpanEdits {
 
   /** Returns the service, or the library whose generated folder a file imports from. */
   private ownerOf(file: string, isForwarded: boolean): ServiceConfig {
-    const { workspace, service } = this.code.context;
-    if (canImportOutbox(workspace, service, file)) return service;
+    const { service } = this.code.context;
+    if (isOwnFile(this.code, file)) return service;
     const library = isForwarded
-      ? findLibrary(workspace, service, file, this.code.context.services)
+      ? libraryAround(this.code, file)
       : `The handler in '${file}' would have to import '${service.outbox}', which belongs to another package or service. Move the handler into the service, or set 'outbox' of the service in outboxify.json to a folder that both can import.`;
     if (typeof library === 'string') {
       this.verdict.refuse('shared-library', library);
       return service;
     }
-    if (packageOf(workspace, file)?.root !== packageOf(workspace, service.root)?.root)
+    if (packageRootOf(this.code, file) !== packageRootOf(this.code, service.root))
       this.verdict.notes.add(
         `Rebuild '${library.root}', and reinstall it if '${service.name}' has a copy of it. An old build would write and send outside the transaction.`,
       );
@@ -278,6 +279,12 @@ export class ScopeEdits implements SpanEdits {
     return language === 'cjs' && isCommonJs(source) ? specifier.replace(/\.js$/, '') : specifier;
   }
 }
+
+const isOwnFile = oncePerView(({ context }, file: string) => canImportOutbox(context.workspace, context.service, file));
+const packageRootOf = oncePerView(({ context }, file: string) => packageOf(context.workspace, file)?.root ?? null);
+const libraryAround = oncePerView(({ context: { workspace, service, services } }, file: string) =>
+  findLibrary(workspace, service, file, services),
+);
 
 function parenthesesAround(node: ts.Node): ts.Node | null {
   let found = ts.isParenthesizedExpression(node) ? node : null;

@@ -37,7 +37,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 
 function removePublishes(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const [{ handler }] = findings;
-  const edits = new EditSet(context.workspace, context.analysis);
+  const edits = new EditSet(context.workspace);
   const { source, text } = edits.open(handler.file);
   const fn = findFunction(source, handler.span);
   if (fn === null)

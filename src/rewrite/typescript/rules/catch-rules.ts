@@ -6,13 +6,14 @@ import { canCommitSoFar, handlerQuestionId, type PlanState } from './plan-state.
 import {
   ancestorsOf,
   describe,
-  isInFrame,
-  isUnder,
   isBeforeThrow,
   isInFailurePath,
+  isInFrame,
   isPublish,
+  isUnder,
   isWrite,
   levelsOf,
+  type Frame,
   type Level,
   type PublishStep,
   type Step,
@@ -83,9 +84,21 @@ export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void
     );
 }
 
-const responsesAmong = oncePerObject((steps: readonly Step[]) =>
-  steps.filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step)),
-);
+/** Returns the levels in a `catch` that lead to a write or a publish, each with the first of those steps. */
+const responsesAmong = oncePerObject((steps: readonly Step[]) => {
+  const seen = new Set<Frame>();
+  return steps
+    .filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step))
+    .flatMap((step) => {
+      const levels = levelsOf(step);
+      // An earlier step has the levels above a frame that both run in.
+      const shared = levels.findIndex(({ frame }) => seen.has(frame));
+      for (const { frame } of levels) seen.add(frame);
+      return (shared < 0 ? levels : levels.slice(0, shared + 1))
+        .filter((level) => level.frame.kind === 'catch' || ancestorsOf(level).some(ts.isCatchClause))
+        .map((level) => ({ step, level }));
+    });
+});
 
 /** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
 export function askAboutResponse(state: PlanState, publish: PublishStep): void {
@@ -98,7 +111,7 @@ export function askAboutResponse(state: PlanState, publish: PublishStep): void {
     ancestorsOf(level).some(
       (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
     );
-  const response = responsesAmong(state.steps).find((step) => levelsOf(step).some(isAround));
+  const response = responsesAmong(state.steps).find(({ level }) => isAround(level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
   state.verdict.ask(
     handlerQuestionId(state, 'send'),

@@ -8,7 +8,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { bare, endsOf, keyOf, originOf, packageExportOf, propertiesOf, type Origin } from '../trace/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { findPools, isRepeated } from '../trace/pools.js';
-import { findInSources, isInSources, isLoaded, oncePerService, sourcesOf } from '../trace/sources.js';
+import { findInSources, isInSources, isLoaded, oncePerService, sourcesOf, sourcesWith } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 
@@ -115,13 +115,17 @@ export function listOf(queries: readonly QueryStep[]): string {
     .join(', ');
 }
 
-function findCalls(code: Code, mention: RegExp): readonly (ts.CallExpression | ts.NewExpression)[] {
-  return findInSources(code, mention, ts.isCallOrNewExpression).filter((call) => isLoaded(code, fileOf(call)));
+type Call = ts.CallExpression | ts.NewExpression;
+
+function findCalls(code: Code, mention: RegExp, test: (call: Call) => boolean = () => true): readonly Call[] {
+  return findInSources(code, mention, ts.isCallOrNewExpression).filter(
+    (call) => test(call) && isLoaded(code, fileOf(call)),
+  );
 }
 
 function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.Node[] {
   if (httpDriver === undefined) return [];
-  return findCalls(code, /neon|xata|proxy/).filter(({ expression, arguments: given }) => {
+  return findCalls(code, /neon|xata|proxy/, ({ expression, arguments: given }) => {
     // The first version of kysely-neon has this name for its WebSocket dialect, which takes no `neon` function.
     if (expression.getText() === 'NeonDialect' && !/\bneon\b/.test(given?.[0]?.getText() ?? '')) return false;
     const found = packageExportOf(code, expression);
@@ -228,7 +232,7 @@ function isInMethod(node: ts.Node): boolean {
 function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
   const sources = sourcesOf(code);
-  const allowing = sources.find(({ text }) =>
+  const allowing = sourcesWith(code, /allowGlobalContext|ALLOW_GLOBAL_CONTEXT/).find(({ text }) =>
     /^(?!\s*\/\/).*(?:\ballowGlobalContext\b(?!['"]?\s*:\s*(?:false\b|process\.env\.NODE_ENV === ['"]test['"]\s*(?:[,}]|$)))|MIKRO_ORM_ALLOW_GLOBAL_CONTEXT)/m.test(
       text,
     ),

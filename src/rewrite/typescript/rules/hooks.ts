@@ -1,4 +1,4 @@
-import { oncePerObject } from '../../../core/memo.js';
+import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -6,12 +6,13 @@ import { questionId, Verdict } from '../../engine/verdict.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
-import { findInSources, oncePerService, sourcesOf, type Source } from '../trace/sources.js';
+import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
 import { describe, fileOf, isQuery, levelsOf, rangeOf, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { narrowHooks } from './hook-owners.js';
 import { deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
+import { oncePerView, type Code } from '../trace/code.js';
 
 /** Returns the entity hooks that the writes of a span may run. */
 export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
@@ -21,16 +22,21 @@ export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRew
     kind === 'subscriber' ||
     /Subscriber|\$use|\$allOperations/.test(text) ||
     targets.some((target) => text.toLowerCase().includes(target));
-  const found: FunctionNode[] = [];
-  for (const { file } of sourcesOf(code).filter(mentions(hooks)).filter(mayConcern)) {
-    const source = code.project.source(file);
-    if (source === null) continue;
-    walk(source, (node) => {
-      if (isFunctionNode(node) && hookNames(node).some((name) => hooks.test(name))) found.push(node);
+  return sourcesWithHooks(code, hooks)
+    .filter(mayConcern)
+    .flatMap(({ file }) => {
+      const source = code.project.source(file);
+      return source === null ? [] : hooksIn(source, hooks);
     });
-  }
-  return found;
 }
+
+const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly FunctionNode[] => {
+  const found: FunctionNode[] = [];
+  walk(source, (node) => {
+    if (isFunctionNode(node) && hookNames(node).some((name) => names.test(name))) found.push(node);
+  });
+  return found;
+});
 
 /** A hook runs during the write, so before the commit. Without a joined pool its own queries would use another connection. */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
@@ -50,7 +56,7 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
         `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
       );
     else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
-      const external = stepsOf(state, hook).find(
+      const external = stepsOf(code, hook).find(
         (step) => step.kind === 'external' && !levelsOf(step).some(({ node }) => code.resolved(node)?.effects.publish),
       );
       if (external !== undefined)
@@ -87,25 +93,30 @@ const findCommitHooks = oncePerService((code, _: null) => {
 export function catchesUnseen(state: PlanState, functions: readonly ts.Node[]): boolean {
   return functions.some((root) => {
     const fn = isFunctionNode(root) ? root : findIn(root, isFunctionNode);
-    const steps = fn !== undefined && isFunctionNode(fn) ? stepsOf(state, fn) : [];
+    const steps = fn !== undefined && isFunctionNode(fn) ? stepsOf(state.code, fn) : [];
     return steps.some((step) => isQuery(step) && flowOf(step, true).swallowers.length > 0);
   });
 }
 
-function stepsOf({ code }: PlanState, fn: FunctionNode): readonly Step[] {
+const stepsOf = oncePerView((code: Code, fn: FunctionNode): readonly Step[] => {
   const statements = fn.body === undefined ? [] : [fn.body];
   return new Tracer(code, [], new Verdict({})).trace({ parent: null, site: null, kind: 'root', fn, statements });
-}
+});
 
-/** Returns a test for files with a name that matches. It is memoized: a scan asks once for every handler. */
-const mentions = oncePerObject((names: RegExp) =>
-  oncePerObject(({ text }: Source) =>
+/** Returns the files with a word that `names` matches. `pre:save` stands for `.pre('save'`. */
+const sourcesWithHooks = oncePerService((code, names: RegExp): readonly Source[] => {
+  // Few files have the pattern anywhere, and only those are split into words.
+  const anywhere = new RegExp(
+    names.source.replace(/^\^|\$$/g, '').replace(/(?<!\?):/g, String.raw`\(['"]`),
+    names.flags,
+  );
+  return sourcesWith(code, anywhere).filter(({ text }) =>
     [
       ...new Set(text.match(/[\w$]+/g)),
       ...[...text.matchAll(/\.(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
     ].some((word) => names.test(word)),
-  ),
-);
+  );
+});
 
 function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
   const { parent } = fn;

@@ -1,7 +1,7 @@
 /** The places in a function that matter for its shared state. They are read once for all findings. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
-import { oncePerNode, type Code } from '../trace/code.js';
+import { oncePerView, type Code } from '../trace/code.js';
 import { findChain, isInvocation } from '../trace/queries.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
@@ -31,7 +31,7 @@ export interface Site {
 
 const NONE: readonly never[] = [];
 
-export const sitesIn = oncePerNode((code, root: ts.Node): readonly Site[] => {
+export const sitesIn = oncePerView((code, root: ts.Node): readonly Site[] => {
   const sites: Site[] = [];
   const visit = (node: ts.Node): void => {
     if (node.kind === ts.SyntaxKind.Identifier && !ts.isAwaitExpression(node.parent)) return;
@@ -56,7 +56,7 @@ export function releasesAfter(nodes: readonly ts.Node[]): readonly Site[] {
     .map((node) => ({ node, inner: NONE, waits: NONE, callees: NONE, event: { kind: 'release', node, calls: NONE } }));
 }
 
-export const sitesOfFunction = oncePerNode((code, fn: FunctionNode): readonly Site[] =>
+export const sitesOfFunction = oncePerView((code, fn: FunctionNode): readonly Site[] =>
   fn.body === undefined ? NONE : [...sitesIn(code, fn.body), ...releasesAfter(decoratorsOf(fn))],
 );
 

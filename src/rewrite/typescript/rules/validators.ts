@@ -53,11 +53,13 @@ export const findQueryingValidators = oncePerService((code: Code, _: null): read
     const effects = ts.isCallExpression(node) ? code.resolved(node)?.effects : undefined;
     return effects?.read === true || effects?.write === true;
   };
-  return findInSources(code, /\bvalidate\b/, isValidator)
-    .filter((node) => /Schema\b|\.(?:define|init)\(|@(?:Column|Table)\b/.test(node.getSourceFile().text))
-    .filter((node) =>
-      (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((given) =>
-        [...originOf(code, given).nodes].some(isQuery),
-      ),
-    );
+  return findInSources(
+    code,
+    [/\bvalidate['"]?\s*[:/]|\.path\(/, /\bvalidate\b/, /Schema\b|\.(?:define|init)\(|@(?:Column|Table)\b/],
+    isValidator,
+  ).filter((node) =>
+    (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((given) =>
+      [...originOf(code, given).nodes].some(isQuery),
+    ),
+  );
 });

@@ -4,7 +4,7 @@ import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { outlineOf } from '../../../editing/outline.js';
 import { callbackKind } from './callbacks.js';
-import { oncePerNode } from './code.js';
+import { oncePerView } from './code.js';
 import { externalRole, isAssertion, methodOf } from './external-calls.js';
 import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
@@ -36,7 +36,7 @@ export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
   isDefinition(node) ? [] : isAction(node) ? [node] : actionsBelow(node),
 );
 
-export const readCall = oncePerNode((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
+export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
   const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
   return {
     call: code.resolved(node),
@@ -49,7 +49,7 @@ export const readCall = oncePerNode((code, node: ts.CallExpression | ts.TaggedTe
 });
 
 /** For a call that runs no function of the project directly. */
-export const readForeignCall = oncePerNode((code, node: ts.CallExpression) => {
+export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
   const runnable = node.arguments.map(unwrap).flatMap((given, index) => {

@@ -2,7 +2,7 @@
 import type { Finding, Publish, Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAssignment, isInside } from '../../../editing/ast.js';
+import { isInside } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
@@ -10,6 +10,7 @@ import { callsListeners } from './function-values.js';
 import { flowOf } from './flow.js';
 import { isPublish, isQuery, isUnder, levelsOf, rangeOf, type Level, type Step } from './trace.js';
 import { useOf } from './uses.js';
+import { assignmentsOf } from '../../../editing/outline.js';
 
 /** Any other function may only keep its callback, as `tasks.push` and `stream.on` do. */
 const STARTERS = /^(?:then|catch|finally|forEach|map|all|allSettled|setTimeout|setImmediate|nextTick|queueMicrotask)$/;
@@ -47,9 +48,8 @@ function isReliedOn(call: Level): boolean {
   const isShared = (target: ts.Expression): boolean =>
     target.getText().startsWith('this.') ||
     (ts.isIdentifier(target) && !isInside(findVariable(target, target.text) ?? fn.parent, fn));
-  const notesStart = (node: ts.Node): boolean =>
-    ts.isBinaryExpression(node) && isAssignment(node) && isShared(node.left) && !isInside(node, call.node);
-  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || findIn(fn, notesStart) !== undefined;
+  const notesStart = (node: ts.BinaryExpression): boolean => isShared(node.left) && !isInside(node, call.node);
+  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(notesStart);
 }
 
 /** Whether each event is still published, and still has a write to commit with, without a call. */

@@ -1,4 +1,4 @@
-import { oncePerPair } from '../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
@@ -16,13 +16,12 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     seen.add(root);
     let found: ts.Node | null = null;
     const visit = (node: ts.Node): void => {
-      if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) {
+      if (!ts.isIdentifier(node)) {
         const owner = ts.findAncestor(node, ts.isClassLike);
-        if (owner !== undefined && isShared(owner, call) && isBuffer(owner, node.getText())) found ??= node;
-      } else if (ts.isIdentifier(node) && isReference(node)) found ??= searchVariable(node, at);
+        if (owner !== undefined && isBuffer(owner, node.getText()) && isShared(owner, call)) found ??= node;
+      } else found ??= searchVariable(node, at);
     };
-    visit(root);
-    walk(root, visit);
+    namesIn(root).forEach(visit);
     return found;
   };
   const searchVariable = (name: ts.Identifier, at: Frame): ts.Node | null => {
@@ -44,6 +43,18 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     nodes.reduce<ts.Node | null>((found, node) => found ?? search(node, at), null);
   return searchAll(call.arguments, frame);
 }
+
+/** Returns the variables and the fields of `this` that a node reads. */
+const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => {
+  const names: ts.Node[] = [];
+  const visit = (node: ts.Node): void => {
+    const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
+    if (isField || (ts.isIdentifier(node) && isReference(node))) names.push(node);
+  };
+  visit(root);
+  walk(root, visit);
+  return names;
+});
 
 function givenTo(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
   if (!ts.isCallExpression(site)) return [];

@@ -1,3 +1,4 @@
+import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
 import type { ClientSource, RouteImport } from '../../../templates/route-file.js';
@@ -157,6 +158,14 @@ function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.N
 
 /** Returns how another file gets what a name means at the top of this one. */
 export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
+  return getOrMake(knownImports(code.project, source), name, () => findImport(code, source, name));
+}
+
+const knownImports = oncePerPair(
+  (_project: Code['project'], _source: ts.SourceFile) => new Map<string, RouteImport | null>(),
+);
+
+function findImport(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
   const from = (specifier: ts.Expression | undefined, exported: string): RouteImport | null => {
     if (specifier === undefined || !ts.isStringLiteralLike(specifier)) return null;
     const file = code.project.resolve(specifier.text, fileOf(source));

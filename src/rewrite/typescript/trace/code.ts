@@ -43,15 +43,13 @@ const functionsOf = oncePerObject((project: Project) =>
 
 const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
 
-/** Memoizes a fact about a node for all plans of a service. The fact must not depend on a frame, an answer or an option. */
-export function oncePerNode<Node extends ts.Node, Fact>(
-  find: (code: Code, node: Node) => Fact,
-): (code: Code, node: Node) => Fact {
-  const factsOf = oncePerObject((_: object) => new Map<Node, Fact>());
-  return (code, node) => {
+/** Memoizes a fact about a node or a file for all plans of a service. It must not depend on a frame, an answer or an option. */
+export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
+  const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
+  return (code, key) => {
     const facts = factsOf(code.view);
-    let fact = facts.get(node);
-    if (fact === undefined) facts.set(node, (fact = find(code, node)));
+    let fact = facts.get(key);
+    if (fact === undefined) facts.set(key, (fact = find(code, key)));
     return fact;
   };
 }
@@ -91,7 +89,13 @@ export class Code {
     ].map((folder) => `${folder}/`);
     this.view = viewsOf(this.project)(
       analysis,
-      JSON.stringify([service, this.isJoined, hasLibraries, this.generatedFolders]),
+      JSON.stringify([
+        service,
+        this.isJoined,
+        hasLibraries,
+        this.generatedFolders,
+        context.services.map(({ outbox }) => outbox),
+      ]),
     );
   }
 

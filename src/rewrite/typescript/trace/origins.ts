@@ -2,7 +2,7 @@ import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
-import { oncePerNode, type Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { fileOf } from './trace.js';
 import { topLevel } from './top-level.js';
 import { assignedTo } from '../../../editing/outline.js';
@@ -67,7 +67,7 @@ export interface Origin {
   readonly isComplete: boolean;
 }
 
-export const originOf = oncePerNode((code: Code, start: ts.Node): Origin => {
+export const originOf = oncePerView((code: Code, start: ts.Node): Origin => {
   const nodes = new Set<ts.Node>();
   const values = new Set([start]);
   let isComplete = true;
@@ -91,7 +91,7 @@ export const originOf = oncePerNode((code: Code, start: ts.Node): Origin => {
 });
 
 /** Returns the functions of the project that a call runs, except the generated ones. */
-export const calledBy = oncePerNode((code: Code, node: ts.Node): readonly ts.Node[] => {
+export const calledBy = oncePerView((code: Code, node: ts.Node): readonly ts.Node[] => {
   const callee = ts.isCallExpression(node) ? code.resolved(node)?.callee : undefined;
   const functions = callee?.kind === 'project' ? callee.functions : [];
   return functions.filter(({ file }) => !code.isGenerated(file)).flatMap(({ span }) => code.functionAt(span) ?? []);

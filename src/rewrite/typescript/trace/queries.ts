@@ -5,7 +5,7 @@ import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap }
 import { findVariable, isReference } from '../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
-import { oncePerNode, type Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf, propertiesOf } from './origins.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
@@ -46,7 +46,7 @@ export function argumentsOf(node: Invocation): readonly ts.Expression[] {
 }
 
 /** Returns the chain that ends at a call, or null if none of its calls is made on an object of an ORM. */
-export const findChain = oncePerNode((code: Code, node: Invocation): Chain | null => {
+export const findChain = oncePerView((code: Code, node: Invocation): Chain | null => {
   const calls: Invocation[] = [];
   for (let each: ts.Expression = node; ;) {
     if (isInvocation(each)) {

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
-import { oncePerNode, type Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf, keyOf } from './origins.js';
 import { argumentsOf, isInvocation, sqlOf } from './queries.js';
@@ -67,19 +67,19 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
 }
 
 /** Returns the text of a query, with the SQL that it is given. */
-export const textOf = oncePerNode((code: Code, node: ts.Expression): string =>
+export const textOf = oncePerView((code: Code, node: ts.Expression): string =>
   [node.getText(), ...statementsOf(code, node)].join('\n'),
 );
 
 /** Returns the tables that a read names, as `RowChange.table` has them. */
-export const tablesReadBy = oncePerNode((code: Code, node: ts.Expression): readonly string[] => {
+export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
   const sql = statementsOf(code, node).join(' ');
   const inSql = [...sql.matchAll(/\b(?:FROM|JOIN)\s+([\w."`\\]+)/gi)].map(([, table = '']) => table);
   return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalize);
 });
 
-const statementsOf = oncePerNode((code: Code, node: ts.Expression): readonly string[] => {
+const statementsOf = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
   return calls.flatMap((call) =>
     argumentsOf(call)
@@ -133,7 +133,7 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
   );
 }
 
-const kindOf = oncePerNode((code: Code, call: Invocation): RowChange['kind'] | null => {
+const kindOf = oncePerView((code: Code, call: Invocation): RowChange['kind'] | null => {
   if (!ts.isCallExpression(call)) return null;
   const method = methodOf(call);
   if (method !== 'save') return INSERTS.test(method) ? 'insert' : UPDATES.test(method) ? 'update' : null;

@@ -1,9 +1,10 @@
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { ts } from '../../../core/typescript.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { walk } from '../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../editing/project.js';
 import type { Code } from './code.js';
+import { filesIn } from '../../../workspace/workspace.js';
 
 /** Files that only a migration tool, a seed or a script loads. */
 const TOOLING = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|cli|ormconfig|knexfile|tools?)(?:[/.-]|$)/i;
@@ -15,14 +16,11 @@ export interface Source {
   readonly text: string;
 }
 
-const textsOf = oncePerObject(
-  (project: Project) =>
-    new Map(
-      project.workspace
-        .files()
-        .filter((file) => isSource(file) && !isTestFile(file))
-        .map((file) => [file, { file, text: project.workspace.read(file) ?? '' }]),
-    ),
+const listedIn = oncePerObject(({ workspace }: Project) => new Set(workspace.files()));
+
+/** Null for a test, and for a file that is no source. */
+const sourceAt = oncePerPair((project: Project, file: string): Source | null =>
+  isSource(file) && !isTestFile(file) && listedIn(project).has(file) ? { file, text: project.text(file) ?? '' } : null,
 );
 
 const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());
@@ -38,16 +36,19 @@ function importsOf(project: Project, { file, text }: Source): readonly string[] 
 
 const findSources = oncePerService((code, _: null): readonly Source[] => {
   const { root } = code.context.service;
-  const texts = textsOf(code.project);
+  const { project } = code;
   const counts = ({ file }: Source): boolean =>
     !code.isGenerated(file) &&
     !code.context.services.some(({ outbox }) => isInFolder(file, outbox)) &&
     !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
-  const found = new Set([...texts.values()].filter((each) => isInFolder(each.file, root) && counts(each)));
+  const found = new Set<Source>();
+  const add = (file: string): void => {
+    const source = sourceAt(project, file);
+    if (source !== null && !found.has(source) && counts(source)) found.add(source);
+  };
+  filesIn(project.workspace, root).forEach(add);
   // The loop also visits the files that it adds.
-  for (const source of code.hasLibraries && root !== '.' ? found : [])
-    for (const each of importsOf(code.project, source).flatMap((file) => texts.get(file) ?? []))
-      if (!found.has(each) && counts(each)) found.add(each);
+  for (const source of code.hasLibraries && root !== '.' ? found : []) importsOf(project, source).forEach(add);
   return [...found];
 });
 
@@ -93,20 +94,25 @@ export const isImported = oncePerService((code: Code, file: string): boolean => 
   if (!isInFolder(file, code.context.service.root)) return sourcesOf(code).some((each) => each.file === file);
   const stem = stemOf(file);
   return sourcesOf(code).some(
-    ({ file: from, text }) =>
-      text.includes(stem) &&
-      [...text.matchAll(SPECIFIER)].some(([, specifier = '']) => code.project.resolve(specifier, from) === file),
+    (source) => source.text.includes(stem) && allImportsOf(code.project, source).includes(file),
   );
 });
 
-/** Returns the nodes that pass a test, in those files of the service whose text matches `mention`. */
+/** Like `importsOf`, with the imports of types. */
+const allImportsOf = oncePerPair((project: Project, { file, text }: Source) =>
+  [...text.matchAll(SPECIFIER)].map(([, specifier = '']) => project.resolve(specifier, file)),
+);
+
+/** Returns the nodes that pass a test, in those files of the service whose text matches all `mentions`. */
 export function findInSources<Found extends ts.Node>(
   code: Code,
-  mention: RegExp,
+  mentions: RegExp | readonly [RegExp, ...RegExp[]],
   test: (node: ts.Node) => node is Found,
 ): readonly Found[] {
   const found: Found[] = [];
-  for (const { file } of sourcesWith(code, mention)) {
+  const [first, ...rest] = mentions instanceof RegExp ? [mentions] : mentions;
+  for (const { file, text } of sourcesWith(code, first)) {
+    if (!rest.every((each) => each.test(text))) continue;
     const source = code.project.source(file);
     if (source !== null) walk(source, (node) => void (test(node) && found.push(node)));
   }

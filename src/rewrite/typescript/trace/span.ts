@@ -15,7 +15,7 @@ import {
   type StatementList,
 } from '../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
-import { oncePerNode, type Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
 import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
@@ -173,7 +173,7 @@ export function holdsSession(code: Code, declaration: ts.Node): boolean {
   return name !== null && sessionNamesIn(code, enclosingFunction(declaration) ?? declaration).has(name);
 }
 
-const sessionNamesIn = oncePerNode((code, root: ts.Node): ReadonlySet<string> => {
+const sessionNamesIn = oncePerView((code, root: ts.Node): ReadonlySet<string> => {
   const names = new Set<string>();
   walk(root, (node) => {
     const chain = isInvocation(node) ? findChain(code, node) : null;

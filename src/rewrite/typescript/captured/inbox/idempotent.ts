@@ -41,7 +41,7 @@ export function markIdempotent(
   reason: string | null,
   answers: Readonly<Record<string, string>>,
 ): CodemodResult {
-  const edits = new EditSet(context.workspace, null);
+  const edits = new EditSet(context.workspace);
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
   const why = (reason ?? 'a second delivery does no harm').replace(/\s+/g, ' ').replaceAll('*/', '* /').trim();

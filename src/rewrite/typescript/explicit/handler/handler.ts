@@ -45,7 +45,7 @@ export function readHandler(
   const [{ handler }] = findings;
   const { file, name } = handler;
   guardCodemod(findings, context);
-  const edits = new EditSet(context.workspace, context.analysis);
+  const edits = new EditSet(context.workspace);
   const fn = readFunction(edits, handler, context);
   const [write, ...otherWrites] = handlerWrites(findings, fn);
   guardOneConnection(findings, context);

@@ -72,7 +72,7 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
       `'${context.service.outbox}/inbox.ts' is missing: there is no inbox to ask. Run 'outboxify migration inbox --write'.`,
     );
   }
-  const edits = new EditSet(context.workspace, context.analysis);
+  const edits = new EditSet(context.workspace);
   const fn = readFunction(edits, subscriber, context);
   const { body } = fn;
   if (body === undefined || !ts.isBlock(body))
