@@ -163,8 +163,11 @@ export function importsOf(target: string, content: string): readonly string[] {
 
 /** `routes.ts` as it begins: no route yet, and the types of those that go by these transports. */
 export function renderRoutes(style: CodeStyle, transports: readonly string[]): string {
-  return onlyRouteTypes(adapt(readTemplate('outbox/routes.ts'), style), transports);
+  const text = adapt(readTemplate('outbox/routes.ts'), style);
+  return transports.length === 0 ? withoutRouteTypes(text) : onlyRouteTypes(text, transports);
 }
+
+const withoutRouteTypes = oncePerText((text) => onlyRouteTypes(text, []));
 
 /** The same as a file of the service, in its language. */
 export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, transports: readonly string[]): NewFile[] {

@@ -11,6 +11,7 @@ import { isOnMysql } from '../trace/queries.js';
 import { describe, fileOf, isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
+import { framesOf } from '../trace/step-index.js';
 
 /** What a span needs of its transaction. */
 export interface TransactionNeeds extends Remedies {
@@ -41,7 +42,7 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
 
 /** Nest hides that a listener is an async function, so EventEmitter2 has to be told to keep its promise. */
 function promisifyListeners({ code, steps, edits, verdict }: ScopeState): void {
-  for (const frame of new Set(steps.flatMap(levelsOf).map((level) => level.frame))) {
+  for (const frame of framesOf(steps)) {
     const option = asyncOptionOf(code, frame);
     if (option === null || option.parent.getText().includes('promisify') || !edits.isNew(option, 'promisify')) continue;
     edits.set.insert(fileOf(option), option.end, ', promisify: true');

@@ -1,3 +1,4 @@
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callBusRewriter } from '../stacks/buses.js';
@@ -170,17 +171,13 @@ function waitForLateCapture(
   flow: Flow,
   deferred: ReadonlySet<Step>,
 ): void {
-  const index = indexOf(steps).positionOf(step);
+  const { positionOf } = indexOf(steps);
   const isOwn = (pause: Step): boolean =>
     isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
-    steps.some(
-      (pause, at) =>
-        pause.kind === 'await' &&
-        pause.frame !== level.frame &&
-        isUnder(pause, level) &&
-        !deferred.has(pause) &&
-        (at < index || (sharesLoop(pause, step) && !isOwn(pause))),
+    pausesBelow(steps)(level.frame, level.node).some(
+      (pause) =>
+        !deferred.has(pause) && (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !isOwn(pause))),
     );
   for (const level of flow.detached.filter(isLate)) edits.wrap(level.callback ?? level.node, 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))
@@ -189,3 +186,11 @@ function waitForLateCapture(
       `Nothing can wait for ${describe(flow.lost.node)}, which publishes only after a pause. Await it.`,
     );
 }
+
+/** Returns the `await`s in the functions that a node of a frame runs. */
+const pausesBelow = oncePerObject((steps: readonly Step[]) =>
+  oncePerPair((frame: Level['frame'], node: ts.Node) => {
+    const level = { frame, node };
+    return indexOf(steps).awaits.all.filter((pause) => pause.frame !== frame && isUnder(pause, level));
+  }),
+);

@@ -180,11 +180,11 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
 }
 
 /** Two files can give one name to different clients. */
-function textOf({ client, findClient, connection }: RouteClient): string {
+const textOf = oncePerObject(({ client, findClient, connection }: RouteClient): string => {
   const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
   return JSON.stringify([
     (client ?? findClient)?.text,
     imports.map((each) => ('file' in each ? each.file : each.package)),
     connection,
   ]);
-}
+});

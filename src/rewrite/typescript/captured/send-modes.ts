@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { assignedNames } from '../../../editing/scope.js';
@@ -24,13 +25,15 @@ export function separateModes(
     const isUniform = [...given].every(([other, mode]) => mode === given.get(step) || !isUnder(other, top));
     return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
   };
+  const rivalsOf = oncePerObject(({ route }: RoutedPublishes) =>
+    routes.filter((other) => areRivals(route, other.route)),
+  );
   for (const step of given.keys()) {
-    const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, topOf(step))));
-    const rivals = routes.filter((other) =>
-      own.some((one) => one.steps.includes(step) && areRivals(one.route, other.route)),
-    );
-    const rival = rivals[0]?.steps[0];
+    const rivals = routes.filter(({ steps }) => steps.includes(step)).flatMap(rivalsOf);
+    const rival = routes.find((each) => rivals.includes(each))?.steps[0];
     if (rival === undefined) continue;
+    const top = topOf(step);
+    const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, top)));
     if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrap(state, step, given.get(step), own);
     else {
       state.verdict.refuse(

@@ -27,7 +27,6 @@ import {
   isUnder,
   sharesLoop,
   isPublish,
-  isQuery,
   isWrite,
   levelsOf,
   type ExternalStep,
@@ -383,15 +382,9 @@ function isOnClient(steps: readonly Step[], { node }: ExternalStep): boolean {
 function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
   const use = useOf(step.node);
   const node = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
-  if (
-    steps.some(
-      (each) =>
-        (isQuery(each) || isPublish(each)) &&
-        each.frame === step.frame &&
-        each.node.pos >= node.pos &&
-        each.node.end <= node.end,
-    )
-  )
+  const { queries, publishes } = indexOf(steps);
+  const isPart = (each: Step): boolean => each.frame === step.frame && isInside(each.node, node);
+  if (queries.all.some(isPart) || publishes.all.some(isPart))
     return verdict.refuse(
       'external-await',
       `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,

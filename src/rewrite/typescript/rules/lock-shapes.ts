@@ -25,10 +25,11 @@ const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubs
 const CACHE = /cache|memo/i;
 
 /** Whether a call releases a lock, by its names or by where its function or receiver comes from. */
-export const releasesLock = oncePerObject((call: ts.CallExpression): boolean => {
+export function releasesLock(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
   const receiver = ts.isPropertyAccessExpression(callee) ? unwrap(callee.expression) : null;
+  if (receiver !== null && !RELEASE.test(method) && !DROP.test(method) && !isInFinally(call)) return false;
   if (isLogging(call) || isTelemetry(call)) return false;
   const names = [
     callee.getText().replace(/un[lL]ock/, ''),
@@ -47,7 +48,7 @@ export const releasesLock = oncePerObject((call: ts.CallExpression): boolean => 
     (RELEASE.test(method) && ACQUIRE.test(methodOf(opening))) ||
     (isInFinally(call) && !CLOSE.test(method) && !isRemote(opening, call))
   );
-});
+}
 
 /** Whether the function of a release has also taken the lock. */
 export const isTakenInPlace = oncePerObject((release: ts.Node): boolean => {
@@ -263,7 +264,7 @@ const PROGRESS =
   /^(?:updateData|checkpoint|(?:save|store|record|set|update|write|commit)\w*(?:Step|Stage|Phase|Checkpoint|Cursor|Offset|Watermark)|(?:mark|set|record|flag)\w*(?:Done|Processed|Handled|Seen|Completed?))$/;
 
 /** Whether a call, by its name, records how far the work has come. */
-export const recordsProgress = oncePerObject((call: ts.CallExpression): boolean => {
+export function recordsProgress(call: ts.CallExpression): boolean {
   const method = methodOf(call);
   const callee = unwrap(call.expression);
   const job =
@@ -282,4 +283,4 @@ export const recordsProgress = oncePerObject((call: ts.CallExpression): boolean 
     call.arguments.length > 0 &&
     findIn(call.getSourceFile(), isRead) !== undefined
   );
-});
+}

@@ -203,7 +203,7 @@ function isRunLater({ steps }: PlanState, { node, frame }: QueryStep): boolean {
   const name = ts.isVariableDeclaration(parent) ? parent.name.getText() : /^[\w$]*/.exec(node.getText())?.[0];
   const isRun = (step: Step): boolean =>
     step.frame === frame && step.node.pos >= node.end && /^[\w$]*/.exec(step.node.getText())?.[0] === name;
-  return steps.filter(isQuery).some((step) => isRun(step) && /^(?:awaited|returned)$/.test(useOf(step.node).kind));
+  return indexOf(steps).queries.all.some((step) => isRun(step) && /^(?:awaited|returned)$/.test(useOf(step.node).kind));
 }
 
 /** On a joined pool, the code's own transactions share one connection, which cannot tell whose message is whose. */

@@ -1,4 +1,5 @@
 /** What changes under concurrent requests when statements that committed one by one share a transaction, whichever form opens it. */
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { isInFolder } from '../../../workspace/paths.js';
@@ -52,9 +53,12 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
     .filter(isQuery)
     .flatMap((step) => (step.action === 'read' || isWrite(step) ? (rowChangeOf(code, step) ?? []) : []));
   const changes = database === 'mongodb' ? [] : all;
-  const findPair: FindPair = (test) => {
-    for (const [at, first] of changes.entries()) {
-      const second = changes.slice(at).find((each) => test(first, each) && isNewlyJoined(steps, first.step, each.step));
+  const findPair: FindPair = (test, only) => {
+    const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
+    for (const [at, first] of changes.slice(0, end).entries()) {
+      const second = (only === undefined ? changes.slice(at) : [only]).find(
+        (each) => test(first, each) && isNewlyJoined(steps, first.step, each.step),
+      );
       if (second !== undefined) return [first, second];
     }
     return [];
@@ -113,7 +117,7 @@ const SLOW_DEADLOCK =
   'PostgreSQL takes a second to notice each deadlock, and the calls hold their connections meanwhile, so many of them on the same rows slow down the whole service. Taking the rows in one order prevents that.';
 
 /** Returns the first two changes, or one change twice, that pass a test and are to share a transaction. */
-type FindPair = (test: (one: RowChange, other: RowChange) => boolean) => readonly RowChange[];
+type FindPair = (test: (one: RowChange, other: RowChange) => boolean, second?: RowChange) => readonly RowChange[];
 
 /** Whether one call can run both steps, or one step twice, and today not in one transaction. */
 function isNewlyJoined(steps: readonly Step[], first: Step, second: Step): boolean {
@@ -138,9 +142,9 @@ function areAlternatives(first: Step, second: Step): boolean {
   });
 }
 
-function isCaughtInLoop(step: Step): boolean {
-  return flowOf(step, true).swallowers.some((swallower) => sharesLoop(swallower, step));
-}
+const isCaughtInLoop = oncePerObject((step: Step): boolean =>
+  flowOf(step, true).swallowers.some((swallower) => sharesLoop(swallower, step)),
+);
 
 function findOpposedUpdates(findPair: FindPair): string | null {
   // A loop that catches the errors of its inserts expects some keys to be taken.
@@ -180,11 +184,11 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
 }
 
 /** Returns the variables in some nodes, with the properties that are read of them. */
-function variablesIn(nodes: readonly ts.Node[]): readonly string[] {
-  return nodes
+const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[] =>
+  nodes
     .flatMap(identifiersIn)
-    .map((name) => ts.findAncestor(name, ({ parent }) => !ts.isPropertyAccessExpression(parent))?.getText() ?? '');
-}
+    .map((name) => ts.findAncestor(name, ({ parent }) => !ts.isPropertyAccessExpression(parent))?.getText() ?? ''),
+);
 
 /** InnoDB checks a foreign key or a taken key with a shared lock, which an update then has to make exclusive. */
 function findSharedLock(findPair: FindPair): string | null {
@@ -193,8 +197,10 @@ function findSharedLock(findPair: FindPair): string | null {
   );
   if (keyed !== undefined && own !== undefined)
     return `If the row of ${describe(keyed.step.node)} exists, two calls at once deadlock at ${describe(own.step.node)}.`;
-  const isLockedBefore = (insert: RowChange, table: string): boolean =>
-    findPair((one, other) => other === insert && one.kind === 'update' && one.table === table).length > 0;
+  const isLockedBefore = oncePerPair(
+    (insert: RowChange, table: string) =>
+      findPair((one) => one.kind === 'update' && one.table === table, insert).length > 0,
+  );
   const [insert, update] = findPair(
     (one, other) =>
       one.kind === 'insert' &&

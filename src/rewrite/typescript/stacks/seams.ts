@@ -26,7 +26,7 @@ export interface OrmRewriter {
   readonly joinable?: RegExp;
   /** A database whose savepoints it cannot use. */
   readonly lacksSavepointsOn?: string;
-  /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. */
+  /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. Anchored only at its two ends. */
   readonly hooks?: RegExp;
   /** Source text that makes a connection pool. */
   readonly pool: RegExp;

@@ -1,3 +1,4 @@
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../editing/ast.js';
 import { findVariable, referencedNames } from '../../../editing/scope.js';
@@ -13,6 +14,15 @@ const MAX_ALTERNATIVES = 12;
 /** Returns each string that an expression can be, with `*` for a part that the source does not fix. */
 export function toPatterns(code: Code, given: Bound | null, depth = 0): readonly string[] {
   if (given === null || depth > MAX_DEPTH) return ['*'];
+  // With many lines like `topic = topic + suffix`, the ways to one part multiply.
+  return getOrMake(knownPatterns(code)(given.node, given.frame), depth, () => findPatterns(code, given, depth));
+}
+
+const knownPatterns = oncePerObject((_: Code) =>
+  oncePerPair((_node: ts.Node, _frame: Bound['frame']) => new Map<number, readonly string[]>()),
+);
+
+function findPatterns(code: Code, given: Bound, depth: number): readonly string[] {
   const { node, frame } = followFurther(code, given);
   const of = (part: ts.Expression): readonly string[] => toPatterns(code, { node: part, frame }, depth + 1);
   const joined = (parts: readonly (readonly string[])[]): readonly string[] =>

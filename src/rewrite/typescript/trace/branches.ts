@@ -1,10 +1,12 @@
-import { getOrMake, oncePerPair } from '../../../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { isInside } from '../../../editing/ast.js';
+import { findIn, isInside } from '../../../editing/ast.js';
 import { ancestorsOf, nodeIn, sharesLoop, type Frame, type Level } from './trace.js';
+import { countComparison } from './limits.js';
 
 /** Returns the two nodes of the innermost frame that both steps run in. */
 export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
+  countComparison(first.frame);
   for (let frame: Frame | null = first.frame; frame !== null; frame = frame.parent) {
     const node = nodeIn(second, frame);
     if (node !== null)
@@ -22,11 +24,11 @@ export function cannotFollow(first: Level, second: Level): boolean {
   const meeting = meetingOf(first, second);
   if (meeting === null) return false;
   const [one, other] = meeting;
-  return getOrMake(knownOrders(one.frame.statements ?? one.frame.fn, one.node), other.node, () => excludes(one, other));
+  return getOrMake(knownOrders(one.frame, one.node), other.node, () => excludes(one, other));
 }
 
 /** Many pairs of steps meet at the same two calls. */
-const knownOrders = oncePerPair((_region: object, _first: ts.Node) => new Map<ts.Node, boolean>());
+const knownOrders = oncePerPair((_frame: Frame, _first: ts.Node) => new Map<ts.Node, boolean>());
 
 function excludes(one: Level, other: Level): boolean {
   const around = [one.node, ...ancestorsOf(one)];
@@ -52,6 +54,4 @@ function leaves(block: ts.Node, node: ts.Node): boolean {
   return (ts.isReturnStatement(last) || ts.isThrowStatement(last)) && !hasJump(block);
 }
 
-function hasJump(node: ts.Node): boolean {
-  return ts.isBreakOrContinueStatement(node) || node.forEachChild(hasJump) === true;
-}
+const hasJump = oncePerObject((node: ts.Node): boolean => findIn(node, ts.isBreakOrContinueStatement) !== undefined);

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
@@ -28,6 +29,12 @@ export function valuesOf(code: Code, node: ts.Node, depth = 0): readonly ts.Node
 
 /** Returns the values of a property in the object literals that a node stands for. */
 export function propertiesOf(code: Code, object: ts.Node, name: string, depth = 0): readonly ts.Node[] {
+  return getOrMake(knownValues(code, object), `${depth}.${name}`, () =>
+    limited(findProperties(code, object, name, depth)),
+  );
+}
+
+function findProperties(code: Code, object: ts.Node, name: string, depth: number): readonly ts.Node[] {
   return endsOf(code, object, depth)
     .filter(ts.isObjectLiteralExpression)
     .flatMap(({ properties }) => [...properties])
@@ -43,9 +50,18 @@ export function propertiesOf(code: Code, object: ts.Node, name: string, depth = 
 /** Follows names and properties as far as the source tells. */
 export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
-  const node = bare(given);
-  const values = valuesOf(code, node, depth);
-  return values.length === 0 ? [node] : values.flatMap((each) => endsOf(code, each, depth + 1));
+  return getOrMake(knownValues(code, given), depth, () => {
+    const node = bare(given);
+    const values = valuesOf(code, node, depth);
+    return values.length === 0 ? [node] : limited(values.flatMap((each) => endsOf(code, each, depth + 1)));
+  });
+}
+
+const knownValues = oncePerView((_code, _node: ts.Node) => new Map<number | string, readonly ts.Node[]>());
+
+/** With many lines like `filter = { ...filter, id }`, the ways to one value multiply. A long list has each value once. */
+function limited(values: readonly ts.Node[]): readonly ts.Node[] {
+  return values.length > MAX_VALUES ? [...new Set(values)] : values;
 }
 
 /** Returns an expression without its casts, parentheses, `await` and `joinPool`. */

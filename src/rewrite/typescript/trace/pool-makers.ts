@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { posix } from 'node:path';
 import type { OrmId } from '../../../core/config.js';
 import { ts } from '../../../core/typescript.js';
@@ -128,11 +129,7 @@ export function nameOf(code: Code, node: Maker): string {
   // Prisma's client is generated anywhere, and often not in the repository.
   if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
     return callee === undefined ? '' : ':PrismaClient';
-  if (
-    ts.isIdentifier(callee) &&
-    [...node.getSourceFile().text.matchAll(PRISMA_ALIAS)].some(([, alias]) => alias === callee.text)
-  )
-    return ':PrismaClient';
+  if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
   const found = isOfResult ? null : packageExportOf(code, callee);
@@ -163,3 +160,7 @@ export function hasOwnName(node: ts.Node): boolean {
       properties.some((each) => /^(?:connection|context)?[nN]ame\b(?!: ['"]default['"])/.test(each.getText())),
     );
 }
+
+const prismaAliasesIn = oncePerObject(({ text }: ts.SourceFile) =>
+  [...text.matchAll(PRISMA_ALIAS)].map(([, alias]) => alias),
+);

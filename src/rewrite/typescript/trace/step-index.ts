@@ -3,7 +3,7 @@ import { isPublish, isQuery, isWrite, type Frame, type Step } from './trace.js';
 
 /** Some of the steps of a trace, in its order. */
 class StepList<Kind extends Step> {
-  private frames: Set<Frame> | undefined;
+  private frames: ReadonlySet<Frame> | undefined;
 
   constructor(
     readonly all: readonly Kind[],
@@ -20,13 +20,7 @@ class StepList<Kind extends Step> {
 
   /** Whether one of them runs in a frame, directly or through calls. */
   runsIn(frame: Frame): boolean {
-    if (this.frames === undefined) {
-      this.frames = new Set();
-      for (const step of this.all)
-        for (let each: Frame | null = step.frame; each !== null && !this.frames.has(each); each = each.parent)
-          this.frames.add(each);
-    }
-    return this.frames.has(frame);
+    return (this.frames ??= framesOf(this.all)).has(frame);
   }
 
   private countBelow(position: number): number {
@@ -56,6 +50,10 @@ export const indexOf = oncePerObject((steps: readonly Step[]) => {
       steps.filter((step) => step.kind === 'external'),
       positionOf,
     ),
+    awaits: new StepList(
+      steps.filter(({ kind }) => kind === 'await'),
+      positionOf,
+    ),
     /** The queries that open or commit a transaction. */
     controls: new StepList(
       queries.filter(({ action }) => action === 'transaction' || action === 'commit'),
@@ -63,3 +61,11 @@ export const indexOf = oncePerObject((steps: readonly Step[]) => {
     ),
   };
 });
+
+/** Returns the frames in which some steps run, directly or through calls. */
+export function framesOf(steps: readonly Step[]): ReadonlySet<Frame> {
+  const frames = new Set<Frame>();
+  for (const step of steps)
+    for (let each: Frame | null = step.frame; each !== null && !frames.has(each); each = each.parent) frames.add(each);
+  return frames;
+}

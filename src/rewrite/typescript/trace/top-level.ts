@@ -15,21 +15,25 @@ const MAX_DEPTH = 6;
 const knownIn = oncePerPair((_project: Project, _file: string) => new Map<string, Declaration | null>());
 
 /** Returns the constant or enum that a name means at the top of a file, through imports and re-exports. */
-export function topLevel(code: Code, file: string, name: string, depth = 0): Declaration | null {
-  // Only the first two files are cached: an index file leads to hundreds of others, for each name.
-  if (depth > 1) return search(code, file, name, depth);
-  return getOrMake(knownIn(code.project, file), `${depth}${name}`, () => search(code, file, name, depth));
+export function topLevel(
+  { project }: Pick<Code, 'project'>,
+  file: string,
+  name: string,
+  depth = 0,
+): Declaration | null {
+  if (depth > MAX_DEPTH) return null;
+  // An index file leads to hundreds of others, for each name. Their misses are not kept.
+  if (depth > 1 && !mayHideNames(project, file) && project.text(file)?.includes(name) !== true) return null;
+  return getOrMake(knownIn(project, file), `${depth} ${name}`, () => search(project, file, name, depth));
 }
 
-function search(code: Code, file: string, name: string, depth: number): Declaration | null {
-  const { project } = code;
-  const text = depth > MAX_DEPTH ? null : project.text(file);
-  const source = text !== null && (mayHideNames(project, file) || text.includes(name)) ? project.source(file) : null;
+function search(project: Project, file: string, name: string, depth: number): Declaration | null {
+  const source = project.source(file);
   for (const binding of source === null ? [] : bindingsOf(source)) {
     if (binding.name === null ? depth === 0 : binding.name !== name) continue;
     if ('declaration' in binding) return binding.declaration;
     const target = project.resolve(binding.module, file);
-    const found = target === null ? null : topLevel(code, target, binding.exported ?? name, depth + 1);
+    const found = target === null ? null : topLevel({ project }, target, binding.exported ?? name, depth + 1);
     if (found !== null) return found;
   }
   return null;

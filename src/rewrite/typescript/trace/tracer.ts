@@ -32,6 +32,7 @@ import { asyncOptionOf, listenerKind } from './listeners.js';
 import { roleInSubscriber } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
 import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
+import { checkActionCount } from './limits.js';
 
 /** More calls than this in one span are not followed. */
 const MAX_CALLS = 5_000;
@@ -42,6 +43,8 @@ export class Tracer {
   readonly otherWrites: ts.Node[] = [];
   private steps: Step[] = [];
   private calls = 0;
+  private actions = 0;
+  private isBounded = true;
   /** Counts the calls whose steps depend on the way that leads to them. */
   private contextual = 0;
   /** Functions in which nothing was found. */
@@ -54,7 +57,9 @@ export class Tracer {
     private readonly isSubscriber = false,
   ) {}
 
-  trace(root: Frame): readonly Step[] {
+  /** Refuses a span with too many statements, unless the caller plans nothing that could be refused. */
+  trace(root: Frame, { isBounded = true } = {}): readonly Step[] {
+    this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
     return this.steps;
   }
@@ -64,6 +69,7 @@ export class Tracer {
   }
 
   private visitAction(node: ts.Node, frame: Frame): void {
+    if (this.isBounded) checkActionCount((this.actions += 1), frame);
     if (isInvocation(node)) return this.visitStart(node, frame);
     if (isNewPromise(node)) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');

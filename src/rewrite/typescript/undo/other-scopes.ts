@@ -76,7 +76,9 @@ function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlyS
   if (body === undefined) return new Set();
   const top = ts.isBlock(body) ? body.statements : [ts.factory.createExpressionStatement(body)];
   const root = { parent: null, site: null, kind: 'root', fn: callback, statements: top } as const;
-  const steps = new Tracer(code, context.analysis.result.findings, new Verdict(context.answers)).trace(root);
+  const steps = new Tracer(code, context.analysis.result.findings, new Verdict(context.answers)).trace(root, {
+    isBounded: false,
+  });
   const functions = new Set([callback, ...steps.flatMap(levelsOf).map(({ frame }) => frame.fn)]);
   for (const fn of functions) {
     const spans = context.analysis

@@ -1,0 +1,34 @@
+/** Bounds on the work for one span. They count only what no cache saves, so they hold the same in any order of findings. */
+import { oncePerObject } from '../../../core/memo.js';
+import { refuse } from '../../engine/refusal.js';
+import { describe, type Frame } from './trace.js';
+
+/** Calls, `await`s and `throw`s, each once for every way that leads to it. */
+const MAX_ACTIONS = 50_000;
+/** Pairs of steps whose order is worked out. */
+const MAX_COMPARISONS = 500_000;
+
+const workOf = oncePerObject((_root: Frame) => ({ comparisons: 0 }));
+
+export function checkActionCount(count: number, frame: Frame): void {
+  if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');
+}
+
+export function countComparison(frame: Frame): void {
+  const root = rootOf(frame);
+  if ((workOf(root).comparisons += 1) > MAX_COMPARISONS)
+    refuseSpan(root, 'has too many branches with queries and calls');
+}
+
+function rootOf(frame: Frame): Frame {
+  let root = frame;
+  while (root.parent !== null) root = root.parent;
+  return root;
+}
+
+function refuseSpan({ statements, fn }: Frame, fault: string): never {
+  refuse(
+    'span-too-large',
+    `The work that starts at ${describe(statements?.[0] ?? fn)} ${fault} to check it. Split it into smaller handlers, or move each write next to its publish.`,
+  );
+}

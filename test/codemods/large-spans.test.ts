@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
+import { createPreview } from '../../src/cli/explain/preview.js';
+import { projectOf } from '../../src/editing/project.js';
+import { codeStyleOf } from '../../src/templates/code-style.js';
+import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
+import { memoryWorkspace, overlay } from '../../src/workspace/workspace.js';
+
+const head = `import { Queue } from 'bullmq';
+import { Pool } from 'pg';
+import { http } from 'elsewhere';
+const pool = new Pool();
+const queue = new Queue('seats');`;
+const write = "await pool.query('INSERT INTO seats VALUES ($1)', [id]);";
+
+function handler(name: string, body: string, event = "'booked'"): string {
+  return `export async function ${name}(id) {\n${body}\nawait queue.add(${event}, { id });\n}`;
+}
+
+async function open(...parts: readonly string[]) {
+  const workspace = memoryWorkspace({
+    'package.json': JSON.stringify({ name: 'ferry', dependencies: { pg: '8', bullmq: '5' } }),
+    'src/index.ts': [head, ...parts].join('\n'),
+  });
+  const config = completeConfig(defaultConfig, workspace);
+  const analysis = analyse(workspace, config);
+  const previewOf = await createPreview(analysis, { workspace, config });
+  return (name: string) => previewOf(analysis.result.findings.find((each) => each.handler.name === name));
+}
+
+test.each([
+  [
+    'runs too many statements',
+    `async function check(id) { ${'if (id) throw id;'.repeat(250)} }`,
+    `${write} ${'await check(id);'.repeat(250)}`,
+  ],
+  [
+    'has too many branches',
+    `async function save(id) { ${write.repeat(30)} } async function call(id) { await pool.query('SELECT 1'); ${'await http.post(id);'.repeat(30)} }`,
+    `if (id) { ${'await save(id);'.repeat(30)} } else { ${'await call(id);'.repeat(30)} }`,
+  ],
+])('each span that %s is refused, and the next one is planned', async (fault, helpers, body) => {
+  const plan = await open(helpers, handler('book', body), handler('rebook', body), handler('hold', write));
+  const message = expect.stringMatching(new RegExp(String.raw`\(src/index.ts:\d+\) ${fault}.* Split it`));
+  for (const name of ['book', 'rebook']) expect(plan(name).reasons).toEqual([{ code: 'span-too-large', message }]);
+  expect(plan('hold').possible).toBe(true);
+});
+
+test('a query that is built from itself many times is still read', async () => {
+  const built = `let query = { text: 'VACUUM seats' }; ${'if (id) query = { ...query, id };'.repeat(30)}`;
+  const plan = await open(handler('book', `${built} ${write} await pool.query(query);`));
+  expect(plan('book').reasons.map(({ code }) => code)).toContain('query-unsupported');
+});
+
+test('handlers that share a helper get the same plans in either order', async () => {
+  const parts = [
+    'async function run(work) { await work(); }',
+    handler('book', `await run(async () => { ${write} });`),
+    handler('pay', `${write} await run(async () => { await http.post(id); });`),
+  ];
+  const forward = ['book', 'pay'].map(await open(...parts));
+  expect(forward.map(({ possible }) => possible)).toEqual([true, false]);
+  expect(['pay', 'book'].map(await open(...parts)).reverse()).toEqual(forward);
+});
+
+test('an overlay shares the trees of the files that it leaves alone', () => {
+  const workspace = memoryWorkspace({ 'kept.ts': 'kept();', 'edited.ts': 'before();' });
+  const [before, after] = [workspace, overlay(workspace, new Map([['edited.ts', 'after();']]))].map(projectOf);
+  expect(before.source('kept.ts') === after.source('kept.ts')).toBe(true);
+  expect([before, after].map((each) => each.source('edited.ts').text)).toEqual(['before();', 'after();']);
+});
+
+test("a service's style is kept until one of its files changes", () => {
+  const files = { 'index.ts': "import { a } from './a';" };
+  const names = Object.keys(files);
+  const workspace = { ...memoryWorkspace(files), files: () => names };
+  expect(codeStyleOf(workspace, { root: '.' })).toBe(codeStyleOf(workspace, { root: '.' }));
+  files['index.ts'] = 'import { a } from "./a";';
+  expect(codeStyleOf(workspace, { root: '.' }).quotes).toBe('double');
+});
