@@ -59,8 +59,17 @@ export function sourcesIn(
   return workspace
     .files()
     .filter((file) => isInFolder(file, folder))
-    .map((file) => ({ file, text: workspace.read(file) ?? '' }))
-    .filter(isOne)
+    .flatMap((file) => {
+      let text: string | undefined;
+      // Most files are ruled out by their name, and need not be read.
+      const source = {
+        file,
+        get text() {
+          return (text ??= workspace.read(file) ?? '');
+        },
+      };
+      return isOne(source) ? { ...source } : [];
+    })
     .sort((a, b) => (a.file < b.file ? -1 : 1));
 }
 

@@ -1,7 +1,7 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { leavesFunction, statementsOf } from '../source/flow.js';
 import { contains, describe, findOwn, isCall, isLoop, nameOf, ownPropertyName, type Located } from '../source/nodes.js';
-import { isInside, isWrite, mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
+import { isInside, isWrite, mayPrecede, rootOf, loopsAround, type Level, type Step } from '../trace/steps.js';
 import { parameterOf } from '../trace/types.js';
 import { statementsAround, type CommitPoint } from './partial-commits.js';
 import { answerTo, ask, type ScopePlan } from './plan-state.js';
@@ -52,9 +52,7 @@ function findBatchLoops({ steps }: ScopePlan): readonly Level[] {
   const loops = steps
     .filter(isWrite)
     .flatMap((write) =>
-      surroundingsOf(write).filter(
-        (each) => isLoop(each.node) && write.transactions.every((opening) => isInside(opening, each)),
-      ),
+      loopsAround(write).filter((each) => write.transactions.every((opening) => isInside(opening, each))),
     );
   return [...new Map(loops.map((loop) => [loop.node, loop])).values()].filter(
     (loop) => !isOverParts(loop) || steps.some((step) => step.kind === 'clear' && isInside(step, loop)),

@@ -14,6 +14,7 @@ import {
   enclosingFunction,
   isCall,
   nameOf,
+  oncePerNode,
   unwrap,
   type Located,
 } from '../source/nodes.js';
@@ -35,7 +36,7 @@ export function checkClosedManager(plan: ScopePlan): void {
   );
   if (first === undefined || !steps.some(mayFail)) return;
   const findCause = (clause: Located): Step | undefined =>
-    steps.find((step) => mayFail(step) && mayReach(code, step, clause));
+    steps.find((step) => mayReach(code, step, clause) && mayFail(step));
   const clause = findSurvivor({ code, findCause, seen: new Set() }, { file: region.file, node: first });
   const cause = clause && findCause(clause);
   if (clause === undefined || cause === undefined) return;
@@ -88,9 +89,13 @@ function closesManager({ file, node }: Located): boolean {
   return isCall(node) && nameOf(file, node) === 'wrapInTransaction';
 }
 
+const caughtClasses = oncePerNode(({ file, node }) =>
+  (fieldOf(node, 'type')?.children ?? []).map((type) => classNameOf(file, type.children[0] ?? type)),
+);
+
 /** A `catch` of the project's own exceptions takes only what a `throw` of the project makes. */
-function mayReach({ project }: PhpCode, step: Step, { file, node }: Located): boolean {
-  const caught = (fieldOf(node, 'type')?.children ?? []).map((type) => classNameOf(file, type.children[0] ?? type));
+function mayReach({ project }: PhpCode, step: Step, clause: Located): boolean {
+  const caught = caughtClasses(clause);
   if (caught.length === 0 || caught.some((name) => project.findClass(name) === null)) return true;
   const [thrown] = step.kind === 'throw' ? step.node.children : [];
   if (thrown === undefined) return false;

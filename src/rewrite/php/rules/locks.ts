@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isStore } from '../trace/locks.js';
 import { ownMiddleware } from '../trace/middleware.js';
@@ -23,8 +24,13 @@ const ADVICE =
 /** Refuses a transaction that would commit a write only after the lock that protects it is released. */
 export function checkLocks(plan: ScopePlan): void {
   const { steps, verdict } = plan;
+  // Many steps are runs of one call.
+  const markers = new Map<PhpNode, boolean>();
+  const isRelease = (step: Step): boolean =>
+    step.kind === 'unlock' ||
+    (step.kind === 'external' && getOrMake(markers, step.node, () => removesMarker(plan, step)));
   const release =
-    steps.find((step) => isRelease(plan, step) && followsCommit(steps, step) && !holdsNoWrite(steps, step)) ??
+    steps.find((step) => isRelease(step) && followsCommit(steps, step) && !holdsNoWrite(steps, step)) ??
     findMiddlewareRelease(plan);
   if (release !== undefined)
     return verdict.refuse(
@@ -37,10 +43,6 @@ export function checkLocks(plan: ScopePlan): void {
       'lock-in-span',
       `The lock of ${describe(dropped)} is released when its variable goes out of scope, which would be before the commit. ${ADVICE}`,
     );
-}
-
-function isRelease(plan: ScopePlan, step: Step): boolean {
-  return step.kind === 'unlock' || (step.kind === 'external' && removesMarker(plan, step));
 }
 
 function receiverOf({ file, node }: Located): string {
@@ -58,8 +60,8 @@ function removesMarker({ code, region }: ScopePlan, step: Step): boolean {
   const removal = survey.find(({ node }) => node === step.node);
   const keyOf = ({ file, node }: Located): string => sourceOf(file, argumentValues(node)[0]);
   const sets = (each: Step): boolean => {
-    const name = nameOf(each.file, each.node);
     if (each.file !== step.file || receiverOf(each) !== receiverOf(step)) return false;
+    const name = nameOf(each.file, each.node);
     if (name === 'save') return SETS_FLAG.test(sourceOf(each.file, each.frame.fn));
     const value = sourceOf(each.file, argumentValues(each.node)[name === 'setex' ? 2 : 1]);
     return keyOf(each) === keyOf(step) && (name === 'incr' || (/^(?:set|setex|add)$/.test(name) && FLAG.test(value)));

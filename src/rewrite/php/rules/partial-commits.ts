@@ -1,8 +1,8 @@
 /** Where a scope commits before its end, and whether it keeps its work after an error. */
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { isBlock, isJump } from '../source/flow.js';
-import { ancestorsOf, contains, enclosingFunction, findOwn, isLoop } from '../source/nodes.js';
-import { followsCommit, isInside, rootOf, surroundingsOf, type Step } from '../trace/steps.js';
+import { ancestorsOf, contains, enclosingFunction, findOwn } from '../source/nodes.js';
+import { followsCommit, isInside, rootOf, loopsAround, type Step } from '../trace/steps.js';
 import type { ScopePlan } from './plan-state.js';
 
 /** The place of a `commitSoFar()`. */
@@ -32,8 +32,8 @@ export function isCommittedBetween(points: readonly CommitPoint[], first: Step, 
     const block = statement.parent ?? statement;
     const part = side === 'before' ? { ...block, start: statement.start } : { ...block, end: statement.end };
     if (!contains(part, side === 'before' ? to : from)) return false;
-    const repeatsInPart = surroundingsOf(first).some(
-      (loop) => isLoop(loop.node) && isInside(second, loop) && contains(part, rootOf(loop).node),
+    const repeatsInPart = loopsAround(first).some(
+      (loop) => isInside(second, loop) && contains(part, rootOf(loop).node),
     );
     if (contains(part, from) && contains(part, to) && (first.index < second.index || repeatsInPart)) return false;
     return side === 'before' || !findOwn([block], isJump).some((jump) => jump.start > from.end && contains(part, jump));

@@ -1,16 +1,15 @@
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from './plan-state.js';
+import { ancestorsOf, argumentValues, describe, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
 import {
-  ancestorsOf,
-  argumentValues,
-  describe,
-  findAll,
-  isCall,
-  isClosure,
-  nameOf,
-  type Located,
-} from '../source/nodes.js';
-import { levelsOf, rethrows, surroundingsOf, swallowersOf, type Level, type Step } from '../trace/steps.js';
+  levelsOf,
+  rethrows,
+  closuresAround,
+  triesAround,
+  swallowersOf,
+  type Level,
+  type Step,
+} from '../trace/steps.js';
 import { withoutEnvelope } from '../trace/types.js';
 import { isToOwnDatabase } from './own-database.js';
 import { failureAround, outlivesFailure } from './throws.js';
@@ -115,8 +114,8 @@ export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
 const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
 
 function checkClosures({ verdict }: ScopePlan, step: Step): void {
-  const later = surroundingsOf(step).find(({ file, node }) => {
-    const call = isClosure(node) && node.parent?.type === 'argument' ? node.parent.parent?.parent : null;
+  const later = closuresAround(step).find(({ file, node }) => {
+    const call = node.parent?.type === 'argument' ? node.parent.parent?.parent : null;
     return call != null && (RUNS_LATER.test(nameOf(file, call)) || /^new \S*Streamed/.test(sourceOf(file, call)));
   });
   if (later !== undefined)
@@ -142,7 +141,7 @@ function checkCatch(plan: ScopePlan, step: Step): boolean {
 
 /** The catches that name the broker's errors, act and throw again. */
 function compensationsOf(step: Step): readonly Level[] {
-  return surroundingsOf(step).flatMap((level) =>
+  return triesAround(step).flatMap((level) =>
     childrenOfType(level.node, 'catch_clause')
       .filter((node) => /Transport|AMQP/i.test(sourceOf(level.file, fieldOf(node, 'type'))) && rethrows(node))
       .filter((node) => !ancestorsOf(step.node).includes(node))

@@ -15,11 +15,11 @@ import {
   toVisibilityQuestion,
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
-import { argumentsOf, describe, isLoop, nameOf } from '../source/nodes.js';
+import { argumentsOf, describe, nameOf } from '../source/nodes.js';
 import { oncePerService, type PhpCode } from '../trace/code.js';
 import { surveyOf } from '../trace/traces.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
-import { mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
+import { mayPrecede, rootOf, loopsAround, type Level, type Step } from '../trace/steps.js';
 import { classOf } from '../trace/types.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import { ask, type ScopePlan } from './plan-state.js';
@@ -95,9 +95,7 @@ function commitTogether(first: Step, second: Step): boolean {
 
 /** Whether one call can run both steps, or one step twice, and today not in one transaction. */
 function isNewlyJoined(first: Step, second: Step): boolean {
-  return commitTogether(first, second)
-    ? surroundingsOf(unitOf(first)).some(({ node }) => isLoop(node))
-    : mayPrecede(first, second);
+  return commitTogether(first, second) ? loopsAround(unitOf(first)).length > 0 : mayPrecede(first, second);
 }
 
 /** Describes the first two changes, or one change twice, that pass a test and are to share a transaction. */
@@ -127,11 +125,11 @@ function findOpposedUpdates(changes: readonly RowChange[], points: readonly Comm
 }
 
 function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
-  if (commitTogether(step, other.step)) return keys.some((key) => key.includes(VARYING));
+  if (commitTogether(step, other.step)) return keys().some((key) => key.includes(VARYING));
   // An entity's key holds the id that it was loaded by.
   const isWithin = (some: readonly string[], others: readonly string[]): boolean =>
     some.every((key) => others.some((each) => each === key || each.endsWith(`${key})`)));
-  return !isWithin(keys, other.keys) && !isWithin(other.keys, keys);
+  return !isWithin(keys(), other.keys()) && !isWithin(other.keys(), keys());
 }
 
 /** InnoDB checks a foreign key with a shared lock on the parent, which the update then has to make exclusive. */

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { describe, findAll, nameOf, unwrap } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
@@ -34,13 +35,15 @@ export function checkThrows(plan: ScopePlan): void {
   const { steps, partial } = plan;
   if (partial?.keeps === true) return;
   const announcing = steps.filter((step) => step.kind === 'publish' && failureAround(step) !== undefined);
-  const throwing = steps.filter((step) => step.kind === 'throw' && undoesWork(plan, step));
+  const undoes = (step: Step): boolean => step.kind === 'throw' && undoesWork(plan, step);
   const recording = steps.find(recordsFailure);
-  const first = recording ?? throwing[0] ?? announcing[0];
+  const first = recording ?? steps.find(undoes) ?? announcing[0];
   if (first === undefined) return;
   const isAnnounced = announcing.length > 0 && announcing.every((step) => outlivesFailure(plan, step));
   const isLate =
-    recording === undefined && announcing.length === 0 && throwing.every((step) => followsAllWork(plan, step));
+    recording === undefined &&
+    announcing.length === 0 &&
+    steps.every((step) => !undoes(step) || followsAllWork(plan, step));
   if (partial !== undefined && (isAnnounced || (isLate && answerTo(plan, 'throw') === undefined)))
     return keepWork(plan, announcing[0] ?? first);
   if (first.kind === 'publish') return;
@@ -112,6 +115,15 @@ function recordsFailure(step: Step): boolean {
   );
 }
 
+const writingFrames = oncePerObject(
+  (steps: readonly Step[]) =>
+    new Set(
+      writesAmong(steps)
+        .flatMap(levelsOf)
+        .map(({ frame }) => frame),
+    ),
+);
+
 function undoesWork({ steps, partial }: ScopePlan, step: Step): boolean {
   const [thrown] = step.node.children;
   const type = thrown === undefined ? null : createdClass({ file: step.file, node: unwrap(thrown) });
@@ -121,8 +133,7 @@ function undoesWork({ steps, partial }: ScopePlan, step: Step): boolean {
   const handler = catchAround(step);
   const earlier = handler === undefined ? steps : steps.filter((each) => isInside(each, handler));
   const isHelper = ({ frame }: Level): boolean =>
-    (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) &&
-    !writesAmong(steps).some((each) => levelsOf(each).some((level) => level.frame === frame));
+    (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) && !writingFrames(steps).has(frame);
   const followsPublish =
     step.frame.caller === null && earlier.some((each) => each.kind === 'publish' && mayPrecede(each, step));
   return (

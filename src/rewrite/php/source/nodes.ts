@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import {
   childrenOfType,
@@ -9,9 +10,10 @@ import {
   type PhpTree,
 } from '../../../frontends/php/syntax.js';
 import type { Range } from '../../../ir/facts.js';
+import { LazyMethod, type Outline } from './outline.js';
 
 /** A parsed file of the project. */
-export interface PhpFile extends PhpTree {
+export interface PhpFile extends Outline {
   readonly path: string;
 }
 
@@ -105,8 +107,11 @@ export function parametersOf(fn: PhpNode): readonly PhpNode[] {
   return fieldOf(fn, 'parameters')?.children ?? [];
 }
 
+export const parameterNames = oncePerNode(({ file, node }) => parametersOf(node).map((each) => nameOf(file, each)));
+
 /** The name of a declaration, or of the function or method that a call runs. A variable keeps its `$`. */
 export function nameOf(file: PhpTree, node: PhpNode): string {
+  if (node instanceof LazyMethod) return node.name;
   return sourceOf(file, fieldOf(node, 'name') ?? fieldOf(node, 'function')).replace(/^[\\&]\s*/, '');
 }
 
@@ -119,9 +124,9 @@ export function argumentsOf(call: PhpNode): readonly PhpNode[] {
 }
 
 /** The expressions that a call is given. */
-export function argumentValues(call: PhpNode): readonly PhpNode[] {
-  return argumentsOf(call).flatMap(({ children }) => children.slice(-1));
-}
+export const argumentValues = oncePerObject((call: PhpNode): readonly PhpNode[] =>
+  argumentsOf(call).flatMap(({ children }) => children.slice(-1)),
+);
 
 export function unwrap(node: PhpNode): PhpNode {
   const [inner] = node.children;

@@ -1,6 +1,7 @@
 import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { classNameOf, nameScopeAt } from '../../../frontends/php/names.js';
+import type { FileFacts } from '../../../ir/facts.js';
 import { shortName } from '../../../ir/php.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
@@ -19,6 +20,7 @@ import {
   type PhpFile,
 } from './nodes.js';
 import { isPhp } from '../../engine/languages.js';
+import { parseOutline } from './outline.js';
 
 /** A class, interface, trait or enum of the project. */
 export interface PhpClass extends Located {
@@ -47,14 +49,17 @@ export class PhpProject {
   readonly mappingFiles: readonly string[];
   private readonly index: () => ClassIndex;
 
-  constructor(workspace: Workspace, root: string) {
+  /** `factsOf` returns what the analysis knows about a file without syntax errors. */
+  constructor(workspace: Workspace, root: string, factsOf?: (path: string) => FileFacts | undefined) {
     const read = oncePerText((path) => workspace.read(path));
     const files = applicationFiles(workspace, root);
     const paths = files.filter(isPhp);
     this.mappingFiles = files.filter((path) => path.endsWith('.orm.xml'));
     this.file = oncePerText((path) => {
       const text = isPhp(path) ? read(path) : null;
-      return text === null ? null : parseFile(path, text);
+      if (text === null) return null;
+      const facts = factsOf?.(path);
+      return facts === undefined ? parseFile(path, text) : Object.assign(parseOutline(text, facts), { path });
     });
     this.text = (path) => read(path) ?? '';
     let texts: readonly string[] | undefined;

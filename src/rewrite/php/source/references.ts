@@ -1,4 +1,5 @@
 import { oncePerObject, oncePerText } from '../../../core/memo.js';
+import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { findAll, isFunction, nameOf, parametersOf, type PhpFile } from './nodes.js';
 import { isTestFile, type PhpProject } from './project.js';
 import type { TakesReference } from './variables.js';
@@ -11,7 +12,7 @@ const BUILT_IN =
 export const referenceTakers = oncePerObject((project: PhpProject): TakesReference => {
   const marked = project
     .filesMentioning('&')
-    .filter((path) => !isTestFile(path) && /(?<!&)&\s*(?:\$|\.\.\.)/.test(project.text(path)))
+    .filter((path) => !isTestFile(path) && mayTake(project.text(path)))
     .map((path) => ({ path, text: project.text(path).toLowerCase() }));
   const isTaker = oncePerText((name) =>
     marked.some(({ path, text }) => {
@@ -23,9 +24,18 @@ export const referenceTakers = oncePerObject((project: PhpProject): TakesReferen
   return (name) => BUILT_IN.test(name) || isTaker(name.toLowerCase()) || (name === '' && isTaker('__invoke'));
 });
 
+/** Whether some code has a `&` before a variable, other than in `&&`, an assignment, a `foreach` or a closure's `use`. */
+function mayTake(text: string): boolean {
+  const mark = /&(?<!&&|=>? ?&| as &)\s*(?:\$|\.\.\.)/;
+  return mark.test(text) && mark.test(text.replace(/\)\s*use\s*\([\w\s$&,]*\)/g, ''));
+}
+
 const takersIn = oncePerObject((file: PhpFile): ReadonlySet<string> => {
-  const takers = findAll([file.root], isFunction).filter((fn) =>
-    parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')),
+  const isPlain = (node: PhpNode): boolean => isFunction(node) && !mayTake(sourceOf(file, node));
+  const takers = findAll([file.root], isFunction, isPlain).filter(
+    (fn) =>
+      !isPlain(fn) &&
+      parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')),
   );
   return new Set(takers.map((fn) => nameOf(file, fn).toLowerCase()));
 });

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { argumentValues, nameOf, oncePerNode, parametersOf, type Located } from '../source/nodes.js';
+import { argumentValues, parameterNames, type Located } from '../source/nodes.js';
 import type { PhpCode } from './code.js';
 import type { Level } from './steps.js';
 import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
@@ -26,8 +26,6 @@ export function messageClass(code: PhpCode, level: Level, index: number): string
   });
   return classes.every((each) => each === classes[0]) ? (classes[0] ?? null) : null;
 }
-
-const parameterNames = oncePerNode(({ file, node }) => parametersOf(node).map((each) => nameOf(file, each)));
 
 function readSources({ project }: PhpCode, { file, node: call }: Located, index: number): readonly Source[] {
   const argument = argumentValues(call)[index];

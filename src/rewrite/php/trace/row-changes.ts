@@ -3,7 +3,7 @@ import { oncePerObject } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
-import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parametersOf } from '../source/nodes.js';
+import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parameterNames } from '../source/nodes.js';
 import { classAround, type PhpClass } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isEntity } from './entities.js';
@@ -19,7 +19,7 @@ export interface RowChange {
   readonly kind: 'insert' | 'update';
   readonly table: string;
   /** The expressions that choose its rows, in terms of the handler's variables. */
-  readonly keys: readonly string[];
+  readonly keys: () => readonly string[];
   readonly entity: PhpClass | null;
   /** The statement with its SQL, or the entity's file. */
   readonly text: string;
@@ -49,21 +49,23 @@ function readEntityChange(code: PhpCode, change: Step, step: Step | undefined): 
   const isOnManager = /^(?:persist|remove)$/.test(method);
   const node = isOnManager ? argumentValues(change.node)[0] : fieldOf(property ?? change.node, 'object');
   if (step === undefined || node === undefined) return null;
-  const origins = originsOf({ ...change, node });
+  const origins = originsOf({ frame: change.frame, file: change.file, node });
   const origin = origins.at(-1) ?? change;
-  const key = expand(origin);
+  // Few rules get as far as comparing keys.
+  let expanded: string | undefined;
+  const key = (): string => (expanded ??= expand(origin));
   const isNew = /^(?:object_creation|scoped_call)_expression$/.test(origin.node.type);
-  const isLoaded = !isNew && (key.includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key));
+  const isLoaded = (): boolean => !isNew && (key().includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key()));
   // Nobody else sees a new row, and `persist` of a loaded entity writes nothing.
-  if (method === 'persist' ? isLoaded : isNew) return null;
+  if (method === 'persist' ? isLoaded() : isNew) return null;
   let entity: PhpClass | null = null;
   for (const each of origins) entity ??= findEntity(code, typeOf(code, each));
-  entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key)?.[1] ?? null);
+  entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key())?.[1] ?? null);
   if (entity === null) return null;
   const { text } = entity.file;
   const table = tableOf(entity);
   const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
-  return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: [key], entity, text };
+  return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: () => [key()], entity, text };
 }
 
 const tableOf = oncePerObject(({ file, name }: PhpClass) =>
@@ -104,7 +106,7 @@ function readStatement(step: Step): RowChange | null {
     step,
     kind,
     table: normalize(table),
-    keys: keys.filter((key) => key.includes('$')),
+    keys: () => keys.filter((key) => key.includes('$')),
     entity: null,
     text,
   };
@@ -149,7 +151,7 @@ function originsOf(level: Level, depth = 0): readonly Level[] {
     return [level, ...originsOf({ ...level, node: value }, depth + 1)];
   const { caller } = frame;
   if (caller === null) return [level];
-  const position = parametersOf(frame.fn).findIndex((each) => nameOf(file, each) === name);
+  const position = parameterNames({ file, node: frame.fn }).indexOf(name);
   const given = name === '$this' ? fieldOf(caller.node, 'object') : argumentValues(caller.node)[position];
   return given === undefined ? [level] : [level, ...originsOf({ ...caller, node: given }, depth + 1)];
 }

@@ -1,7 +1,17 @@
 import { oncePerObject } from '../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isExclusive, leavesFunction } from '../source/flow.js';
-import { ancestorsOf, contains, describe, findOwn, isLoop, type Located, type PhpFile } from '../source/nodes.js';
+import {
+  ancestorsOf,
+  contains,
+  describe,
+  findOwn,
+  isClosure,
+  isLoop,
+  ofType,
+  type Located,
+  type PhpFile,
+} from '../source/nodes.js';
 
 /** One run of a function below a region. */
 export interface Frame {
@@ -91,15 +101,23 @@ export function viaText(step: Step): string {
   return step.frame.caller === null ? '' : `, reached through ${describe(rootOf(step))},`;
 }
 
-/** Returns the nodes around a step that are in the region or below it, innermost first. */
-export const surroundingsOf: (step: Level) => readonly Level[] = oncePerObject(({ frame, file, node }) => [
-  ...ancestorsOf(node, frame.fn)
-    .filter((each) => frame.statements.some((statement) => contains(statement, each)))
-    .map((each) => ({ frame, file, node: each })),
-  ...(frame.caller === null ? [] : surroundingsOf(frame.caller)),
-]);
+/** Returns a function that finds the nodes of one sort around a step that are in the region or below it, innermost first. */
+function surroundedBy(test: (node: PhpNode) => boolean): (step: Level) => readonly Level[] {
+  const ofNode = oncePerObject((node: PhpNode) => ancestorsOf(node).filter(test));
+  const ofFrame = oncePerObject(({ caller }: Frame) => (caller === null ? [] : find(caller)));
+  function find({ frame, file, node }: Level): readonly Level[] {
+    const own = ofNode(node).filter((each) => frame.statements.some((statement) => contains(statement, each)));
+    return own.length === 0 ? ofFrame(frame) : [...own.map((each) => ({ frame, file, node: each })), ...ofFrame(frame)];
+  }
+  return find;
+}
 
-const outermostLoop = oncePerObject((step: Level) => surroundingsOf(step).findLast(({ node }) => isLoop(node)) ?? null);
+export const loopsAround = surroundedBy(isLoop);
+export const closuresAround = surroundedBy(isClosure);
+export const triesAround = surroundedBy(ofType('try_statement'));
+const clausesAround = surroundedBy(ofType('catch_clause', 'finally_clause'));
+
+const outermostLoop = oncePerObject((step: Level) => loopsAround(step).at(-1) ?? null);
 
 export function isInside(step: Level, { frame, node }: Level): boolean {
   for (let level: Level | null = step; level !== null; level = level.frame.caller)
@@ -138,15 +156,13 @@ export function followsCommit(
 
 /** Returns the catches around a step that take an error whose class matches, and do not pass it on; innermost first. */
 export function swallowersOf(step: Level, types: RegExp): readonly Level[] {
-  return surroundingsOf(step)
-    .filter(({ node }) => node.type === 'try_statement')
-    .flatMap(({ frame, file, node }) => {
-      const body = fieldOf(node, 'body');
-      if (body === undefined || !isInside(step, { frame, file, node: body })) return [];
-      return childrenOfType(node, 'catch_clause')
-        .filter((clause) => caughtTypes({ file, node: clause }).some((type) => types.test(type)) && !rethrows(clause))
-        .map((clause) => ({ frame, file, node: clause }));
-    });
+  return triesAround(step).flatMap(({ frame, file, node }) => {
+    const body = fieldOf(node, 'body');
+    if (body === undefined || !isInside(step, { frame, file, node: body })) return [];
+    return childrenOfType(node, 'catch_clause')
+      .filter((clause) => caughtTypes({ file, node: clause }).some((type) => types.test(type)) && !rethrows(clause))
+      .map((clause) => ({ frame, file, node: clause }));
+  });
 }
 
 /** The short names of the classes that a `catch` takes. */
@@ -155,21 +171,21 @@ export function caughtTypes({ file, node }: Located): readonly string[] {
 }
 
 /** Whether a `catch` always ends in a `throw`. */
-export function rethrows(clause: PhpNode): boolean {
+export const rethrows = oncePerObject((clause: PhpNode): boolean => {
   const body = fieldOf(clause, 'body');
   return (
     body !== undefined &&
     leavesFunction(body) &&
     findOwn([body], ({ type }) => type === 'return_statement').length === 0
   );
-}
+});
 
 /** Returns the innermost `finally` that a step runs in. */
 export function finallyAround(step: Level): Level | undefined {
-  return surroundingsOf(step).find(({ node }) => node.type === 'finally_clause');
+  return clausesAround(step).find(({ node }) => node.type === 'finally_clause');
 }
 
 /** Returns the innermost `catch` that a step runs in. */
 export function catchAround(step: Level): Level | undefined {
-  return surroundingsOf(step).find(({ node }) => node.type === 'catch_clause');
+  return clausesAround(step).find(({ node }) => node.type === 'catch_clause');
 }

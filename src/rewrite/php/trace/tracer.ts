@@ -171,6 +171,8 @@ class Tracer {
   private enter(callee: Located, site: Site, opened: readonly Level[]): void {
     const { file, node: fn } = callee;
     const { level: caller } = site;
+    const statements = bodyOf(fn);
+    if (actionsIn(this.code, { file, fn, statements }).length === 0) return;
     const around = site.runners.length === 0 ? opened : [...runnersOf(site), ...opened];
     const self = isOnThis(caller) ? caller.frame.self : (classAround(callee)?.name ?? null);
     const flags = flagsOf(callee, caller, caller.frame.flags);
@@ -188,7 +190,7 @@ class Tracer {
     if (runs.count === 0 && (this.frames += 1) > MAXIMUM_FRAMES) refuseAsTooLarge(rootOf(caller));
     const { writes, unflushed } = this;
     if (around.length > 0) this.transactions = [...this.transactions, ...around];
-    this.run({ file, fn, statements: bodyOf(fn), self, flags, caller, depth: this.stack.length }, site);
+    this.run({ file, fn, statements, self, flags, caller, depth: this.stack.length }, site);
     if (around.length > 0) this.transactions = this.transactions.filter((each) => !around.includes(each));
     const left: StepKind[] = this.writes > writes ? ['flush'] : [];
     if (this.unflushed !== undefined && this.unflushed !== unflushed) left.push('change');

@@ -16,7 +16,9 @@ const usedBy = oncePerObject((_: PhpCode) => ({ surveys: new Map<PhpNode, readon
 
 /** Returns what happens while a region runs. */
 export function traceRegion(code: PhpCode, region: Region): readonly Step[] {
-  return charge(code, { file: region.file, node: region.fn }, trace(code, region));
+  const [fn, body] = [{ file: region.file, node: region.fn }, bodyOf(region.fn)];
+  const isWhole = body.length === region.statements.length && body.every((each, at) => each === region.statements[at]);
+  return isWhole ? surveyOf(code, fn) : charge(code, fn, trace(code, region));
 }
 
 /** What the whole body of a function does, or that of a `catch` or `finally`. */

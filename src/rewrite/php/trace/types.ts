@@ -1,4 +1,5 @@
 import { groupBy } from '../../../core/group.js';
+import { getOrMake } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
@@ -17,7 +18,13 @@ import { classAround, createdClass, declaredClass, propertiesOf, type PhpProject
 export const ENVELOPE = 'Symfony\\Component\\Messenger\\Envelope';
 
 /** Returns the class of an expression where a declaration or a `new` nearby shows it, else null. */
-export function classOf(project: PhpProject, { file, node: written }: Located): string | null {
+export function classOf(project: PhpProject, place: Located): string | null {
+  return getOrMake(known, place.node, () => findClassOf(project, place));
+}
+
+const known = new WeakMap<PhpNode, string | null>();
+
+function findClassOf(project: PhpProject, { file, node: written }: Located): string | null {
   const node = unwrap(written);
   if (node.type === 'object_creation_expression') return createdClass({ file, node });
   const property = ownPropertyName(file, node);
@@ -51,11 +58,11 @@ export function parameterOf({ file, node }: Located): PhpNode | undefined {
 }
 
 /** Returns every expression that is assigned to a variable in its method. */
-export function assignedValues({ file, node }: Located): readonly PhpNode[] {
+export const assignedValues = oncePerNode(({ file, node }): readonly PhpNode[] => {
   const method = ancestorsOf(node).findLast(isFunction);
   const assignments = method && assignmentsIn({ file, node: method }).get(sourceOf(file, node));
   return assignments?.flatMap((each) => fieldOf(each, 'right') ?? []) ?? [];
-}
+});
 
 const assignmentsIn = oncePerNode(({ file, node }) =>
   groupBy(
