@@ -8,8 +8,13 @@ type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 /** Loads the analyser and analyses the project. A slow analysis shows its progress on a terminal. */
 export async function analyseProject(context: Context, options: Pick<AnalyseOptions, 'paths'> = {}): Promise<Analysis> {
   const { analyse } = await import('../analysis/analyse.js');
+  const { analyseState } = await import('../analysis/recent.js');
+  const { workspace, config } = context;
+  const onProgress = progressPrinter(context);
   try {
-    return analyse(context.workspace, context.config, { ...options, onProgress: progressPrinter(context) });
+    return options.paths === undefined
+      ? analyseState('current', workspace, config, onProgress)
+      : analyse(workspace, config, { ...options, onProgress });
   } finally {
     context.out.progress(null);
   }

@@ -10,6 +10,7 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CommonOptions } from './options.js';
 import { createUi, type Ui } from './ui.js';
+import { openShared } from './same-state.js';
 
 /** What a command works with. */
 export interface CommandContext {
@@ -29,7 +30,7 @@ export async function openContext(options: CommonOptions): Promise<CommandContex
   const root = path.resolve(options.cwd ?? process.cwd());
   const { root: cwd } = openWorkspace(root, { exclude: [] });
   const draft = readConfig(cwd, options.config);
-  const workspace = openWorkspace(cwd, draft, { isCached: options.cache !== false });
+  const workspace = openShared(() => openWorkspace(cwd, draft, { isCached: options.cache !== false }), draft);
   const out = createUi(options);
   if (options.config === undefined) noteOtherConfig(workspace, out);
   if (workspace.files().some((file) => file.endsWith('.php'))) await loadPhpParser();

@@ -1,4 +1,5 @@
 import type { Analysis } from '../analysis/analysis.js';
+import { getOrMake, oncePerObject } from '../core/memo.js';
 import { factsOf, type ProjectFacts } from '../plan/facts.js';
 import type { Figures } from '../schema/operations/figures.js';
 import { readEvidence } from '../workspace/evidence.js';
@@ -25,22 +26,27 @@ export async function readProject(
   return { analysis, facts: projectFacts(context, analysis, figures) };
 }
 
+/** Finding the flags reads the migrations, and `--all` asks for the facts in every job. */
+const flagsByService = oncePerObject((_: Analysis) => new Map<string, string>());
+
 export function projectFacts(
   context: CommandContext,
-  { result }: Analysis,
+  analysis: Analysis,
   figures?: ReadonlyMap<string, Figures>,
 ): ProjectFacts {
   const { workspace, config, subscriberFiles } = context;
   return factsOf({
     workspace,
     config,
-    result,
+    result: analysis.result,
     evidence: readEvidence(workspace),
     externalSubscribers: externalSubscribers(context),
     subscriberFiles,
     now: Date.now(),
     migrationFlags: (service) =>
-      neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null }),
+      getOrMake(flagsByService(analysis), service.name, () =>
+        neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null }),
+      ),
     ...(figures === undefined ? {} : { figures }),
   });
 }

@@ -32,7 +32,10 @@ export async function prepareJoin(context: Context, service: ServiceConfig, tabl
   // The call may have been written before its file.
   if (isJoined(overlay(workspace, new Map(code.map(({ file, content }) => [file, content]))), service))
     return { changes: [], code, obstacle: null };
-  const planned = planJoin({ ...context, analysis: await analyseProject(context) }, service);
+  const analysis = await analyseProject(context);
+  context.out.progress('Looking for the connection pool…');
+  const planned = planJoin({ ...context, analysis }, service);
+  context.out.progress(null);
   if (typeof planned === 'string') return { changes: [], code, obstacle: planned };
   const added = await formatNewChanges(
     workspace,

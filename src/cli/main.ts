@@ -38,6 +38,9 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
   } catch (error) {
     const out = createUi({ color: argv.includes('--no-color') ? false : undefined });
     return reportError(error, { out, asJson: wantsJson(argv) });
+  } finally {
+    // A command that ends without output would leave its progress line behind.
+    createUi().progress(null);
   }
 }
 

@@ -30,6 +30,9 @@ export interface UiOptions {
 /** The escape sequences that reports use themselves: text styles, colours and links to files. */
 const ownSequence = /(\x1b\[(?:[1-4]|2[2-4]|3\d|9\d)m|\x1b\]8;;(?:file:[!-~]*)?\x1b\\)/;
 
+/** There is one terminal, so an error or the wizard's next command also removes the line. */
+let hasProgress = false;
+
 export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   const { env, stdout, stderr } = process;
   const usesColor = color !== false && wantsColor(env, stdout.isTTY);
@@ -43,7 +46,6 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
           .map((part, index) => (index % 2 === 1 ? part : escapeControlCharacters(part)))
           .join('')
       : escapeControlCharacters(text);
-  let hasProgress = false;
   const clearProgress = (): void => {
     if (hasProgress) stderr.write('\r\x1b[2K');
     hasProgress = false;

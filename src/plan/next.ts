@@ -54,58 +54,85 @@ export const noStep = `No automatic step is left: the rest needs a change by han
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
 export function nextSteps(progress: Progress): readonly Step[] {
+  return [...eachStep(progress)];
+}
+
+/** Returns the first target of the first step. It plans no rewrite beyond that one. */
+export function nextTarget(progress: Progress): Target | undefined {
+  let isFound = false;
+  const [first] = eachStep({
+    ...progress,
+    canRewrite: (handler) => !isFound && (isFound = progress.canRewrite(handler)),
+    canInbox: (subscriber) => !isFound && (isFound = progress.canInbox(subscriber)),
+  });
+  return first?.targets[0];
+}
+
+/** Yields the steps of `nextSteps`. The rewrites of a step are planned only when it is reached. */
+export function* eachStep(progress: Progress): Generator<Step, undefined> {
   const { facts, hasConfig, hasPlan, hasBaseline } = progress;
   const services = byPain(facts);
-  return [
-    step('init', hasConfig ? [] : [whole('init')]),
-    step('plan', hasPlan ? [] : [whole('plan')]),
-    step('baseline', hasBaseline ? [] : [whole('check', '--update-baseline')]),
-    step(
-      'outbox-table',
-      services
-        .filter(
-          (service) =>
-            service.handlers.some(({ stage }) => stage === 'legacy') &&
-            outboxTable(service.config.name, facts).reasons.length > 0,
-        )
-        .map((service) => forTable(service, 'outbox')),
-    ),
-    step('dual-publish', rewritable(progress, 'legacy', 'dual-publish')),
-    step(
-      'inbox-table',
-      services
-        .filter(
-          (service) => service.subscribers.some((subscriber) => !bearsCopies(subscriber)) && !service.inbox.hasCode,
-        )
-        .map((service) => forTable(service, 'inbox')),
-    ),
-    step('inbox', openSubscribers(progress)),
-    step(
-      'cut-over',
-      services
-        .filter((service) => isReadyForRelay(service, facts) && cutOver(service.config.name, facts).reasons.length > 0)
-        .map((service) => withDatabase(service, ['ops', 'cut-over'], ['--write'])),
-    ),
-    step(
-      'relay',
-      services
-        .filter(
-          (service) =>
-            isReadyForRelay(service, facts) &&
-            cutOverOf(facts, service.config.name) !== null &&
-            !service.hasRelay &&
-            !hasOnlyConnector(service),
-        )
-        .map((service) => forService(service, ['relay'], ['--write'])),
-    ),
-    step(
-      'relay-stable',
-      services
-        .filter((service) => isWatched(service, facts))
-        .map((service) => withDatabase(service, ['status'], ['--record'])),
-    ),
-    step('outbox-only', rewritable(progress, 'dual-publish', 'outbox-only')),
-  ].flatMap((found) => (found === null ? [] : withSubscriberArgs(found, facts)));
+  const finders: readonly (() => Step | null)[] = [
+    () => step('init', hasConfig ? [] : [whole('init')]),
+    () => step('plan', hasPlan ? [] : [whole('plan')]),
+    () => step('baseline', hasBaseline ? [] : [whole('check', '--update-baseline')]),
+    () =>
+      step(
+        'outbox-table',
+        services
+          .filter(
+            (service) =>
+              service.handlers.some(({ stage }) => stage === 'legacy') &&
+              outboxTable(service.config.name, facts).reasons.length > 0,
+          )
+          .map((service) => forTable(service, 'outbox')),
+      ),
+    () => step('dual-publish', rewritable(progress, 'legacy', 'dual-publish')),
+    () =>
+      step(
+        'inbox-table',
+        services
+          .filter(
+            (service) => service.subscribers.some((subscriber) => !bearsCopies(subscriber)) && !service.inbox.hasCode,
+          )
+          .map((service) => forTable(service, 'inbox')),
+      ),
+    () => step('inbox', openSubscribers(progress)),
+    () =>
+      step(
+        'cut-over',
+        services
+          .filter(
+            (service) => isReadyForRelay(service, facts) && cutOver(service.config.name, facts).reasons.length > 0,
+          )
+          .map((service) => withDatabase(service, ['ops', 'cut-over'], ['--write'])),
+      ),
+    () =>
+      step(
+        'relay',
+        services
+          .filter(
+            (service) =>
+              isReadyForRelay(service, facts) &&
+              cutOverOf(facts, service.config.name) !== null &&
+              !service.hasRelay &&
+              !hasOnlyConnector(service),
+          )
+          .map((service) => forService(service, ['relay'], ['--write'])),
+      ),
+    () =>
+      step(
+        'relay-stable',
+        services
+          .filter((service) => isWatched(service, facts))
+          .map((service) => withDatabase(service, ['status'], ['--record'])),
+      ),
+    () => step('outbox-only', rewritable(progress, 'dual-publish', 'outbox-only')),
+  ];
+  for (const find of finders) {
+    const found = find();
+    if (found !== null) yield withSubscriberArgs(found, facts);
+  }
 }
 
 /** Services in the order of their most painful handler. */

@@ -1,27 +1,20 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
+import { pretendSlowTerminal, restoreTerminal } from './slow-terminal.js';
 
 const inFolder = (folder: string): Record<string, string> =>
   Object.fromEntries(Object.entries(orderProject).map(([file, text]) => [`${folder}/${file}`, text]));
 const cwd = temporaryProject({ ...inFolder('apps/orders'), ...inFolder('apps/mail\x1b[31m') });
 const ERASE = '\r\x1b[2K';
-const streams = [process.stdout, process.stderr];
-const wereTerminals = streams.map(({ isTTY }) => isTTY);
 
-/** Scans with a clock that starts at `from` and gains `step` milliseconds whenever it is read. */
-function scan({ from = 2_000, step = 100, isTerminal = true }, ...args: string[]): ReturnType<typeof outboxify> {
-  for (const stream of streams) stream.isTTY = isTerminal;
-  let now = from;
-  vi.spyOn(performance, 'now').mockImplementation(() => (now += step));
+function scan(terminal: Parameters<typeof pretendSlowTerminal>[0], ...args: string[]): ReturnType<typeof outboxify> {
+  pretendSlowTerminal(terminal);
   return outboxify(['scan', '--no-color', ...args], { cwd });
 }
 
-afterEach(() => {
-  vi.restoreAllMocks();
-  streams.forEach((stream, index) => (stream.isTTY = wereTerminals[index] as boolean));
-});
+afterEach(restoreTerminal);
 
 test('a slow scan shows phase, count and service on standard error, and erases the line', async () => {
   const { stdout, stderr } = await scan({});
@@ -51,4 +44,28 @@ test.each([
   ['without a terminal', { isTerminal: false }, []],
 ])('there is no progress %s', async (_, options, args) => {
   expect(await scan(options, ...args)).toMatchObject({ code: 1, stderr: '' });
+});
+
+test('every other command that analyses or plans shows progress, and erases it', async () => {
+  const project = temporaryProject(orderProject);
+  pretendSlowTerminal();
+  process.stdin.isTTY = false;
+  for (const [command, line] of [
+    ['init', 'Parsing files'],
+    ['migration outbox --tool sql --write', 'Parsing files'],
+    ['check', 'Parsing files'],
+    ['plan', 'Planning rewrites 1 of 1'],
+    ['status', 'Planning rewrites 1 of 1'],
+    ['--format json', 'Planning rewrites 1 of 1'],
+    ['explain OrderService.place', 'Planning and checking'],
+    ['inbox --all', 'Parsing files'],
+    ['rewrite --all', 'OrderService.place (1 of 1): '],
+    ['rewrite OrderService.place --to dual-publish --write', 'OrderService.place: '],
+    ['relay', 'Parsing files'],
+    ['rewrite Nobody.place --undo', 'checking the undo'],
+  ] as const) {
+    const { stderr } = await outboxify(command.split(' '), { cwd: project });
+    expect.soft(stderr, command).toContain(line);
+    expect.soft(stderr.split(ERASE).at(-1), command).not.toContain(line);
+  }
 });

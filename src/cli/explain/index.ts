@@ -11,6 +11,7 @@ import { createPreview, type PreviewOf } from './preview.js';
 import { findRule, ruleIds } from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
+import { progressPrinter } from '../progress-line.js';
 
 /** `outboxify explain <finding|handler|subscriber|rule>` */
 export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
@@ -30,7 +31,13 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   assertServices(context);
   const analysis = await analyseProject(context);
   const subject = findSubject(analysis.result, options.subject);
-  const preview = await createPreview(analysis, context, subject.findings);
+  if (subject.findings.length > 0) out.progress('Planning and checking the rewrite…');
+  const preview = await createPreview(
+    analysis,
+    context,
+    subject.findings,
+    progressPrinter(context, 'Checking the rewrite: '),
+  );
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
   else printSubject(subject, { context, preview, result: analysis.result });
   return exitCode.ok;

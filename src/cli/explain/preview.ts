@@ -32,12 +32,13 @@ export async function createPreview(
   analysis: Analysis,
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
   toVerify: readonly Finding[] = [],
+  onProgress?: RewriteInput['onProgress'],
 ): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const complete: Config = { ...config, services };
   const { workspace: withOutbox, obstacles } = await addCode(workspace, complete, 'store');
-  const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete }, toVerify);
+  const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete, onProgress }, toVerify);
   const { neededFlags } = await import('../migration/command.js');
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: complete }, withOutbox);

@@ -8,7 +8,7 @@ import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { describeMissingId, findMissingIds } from '../../plan/missing-ids.js';
 import { rankAmongNamesakes } from '../../rewrite/engine/consumer.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
-import { prepareInbox, previewInbox } from '../../rewrite/execute.js';
+import { previewInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
@@ -20,6 +20,9 @@ import { nameAndOptions, runJob, undoChange } from '../rewrite/change.js';
 import { asIntegrationJob, integrationStages } from '../rewrite/integration-events.js';
 import type { Analysed, Job } from '../rewrite/job.js';
 import { subscriberSections } from '../rewrite/sections.js';
+import { progressPrinter } from '../progress-line.js';
+import { prepareInboxOnce } from '../rewrite/prepare.js';
+import { phaseCounter } from '../../core/progress.js';
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {
@@ -28,12 +31,21 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const answers = parseAnswers(options.answer);
   if (options.all === true)
-    return runAll(context, options, async () => {
+    return runAll(context, options, async (service) => {
       const { analysis, facts } = await readProject(context);
       // With its inbox, a Symfony subscriber may still have to move to an integration event.
-      const movable = onePerFunction(facts.subscribers).filter(
-        (each) => isPhp(each.file) && bearsCopies(each) && previewInbox({ ...context, analysis }, each).possible,
+      const services = resolveServices(context.workspace, context.config);
+      const candidates = onePerFunction(facts.subscribers).filter(
+        (each) =>
+          isPhp(each.file) &&
+          bearsCopies(each) &&
+          (service === null || serviceOf(services, each.file)?.name === service),
       );
+      const count = phaseCounter(progressPrinter(context), 'planning', () => candidates.length);
+      const movable = candidates.filter((each) => {
+        count(each.file);
+        return previewInbox({ ...context, analysis }, each).possible;
+      });
       return [...withoutInbox(facts), ...movable].map((each) =>
         subscriberJob({ context, analysis }, each, { options, answers }),
       );
@@ -96,9 +108,9 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     service,
     about: { name: subscriber.name, file, destination, stage: 'inbox', id },
     subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
-    async prepare() {
+    async prepare(onProgress) {
       const wishes = { answers, ...(idempotent === undefined ? {} : { idempotent }) };
-      const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, wishes);
+      const prepared = await prepareInboxOnce({ workspace, config, analysis, onProgress }, subscriber, wishes);
       assertAnswersFit(answers, prepared, options);
       if (
         prepared.changes.length === 0 ||

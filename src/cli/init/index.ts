@@ -22,6 +22,7 @@ import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
+import { analyseProject } from '../analyse.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -42,9 +43,8 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   assertManifest(workspace);
   if (isPhpProject(workspace)) await loadPhpParser();
   const canAsk = out.isTerminal && options.format !== 'json';
-  const { analyse } = await import('../../analysis/analyse.js');
   const applications = withSetUp(workspace, detectServices(workspace), kept.services);
-  const analysis = analyse(workspace, { ...kept, services: applications });
+  const analysis = await analyseProject({ workspace, config: { ...kept, services: applications }, out });
   const detected = await withDatabases(workspace, withHandlerPackages(workspace, applications, analysis), {
     given: options.database,
     earlier: kept.services,

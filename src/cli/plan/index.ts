@@ -11,11 +11,11 @@ import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
 import { openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
-import { createInboxPreview, createPreview } from '../explain/preview.js';
 import { noteNotRead, readProject } from '../facts.js';
 import { saveChanges } from '../git/save.js';
 import { planSummary } from '../git/summaries.js';
 import type { PlanOptions } from '../options.js';
+import { previewsOf } from '../previews.js';
 import { readProgress } from '../progress.js';
 
 export const planFile = 'OUTBOX-MIGRATION.md';
@@ -32,10 +32,10 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
     });
   const { analysis, facts } = await readProject(context);
   noteNotRead(context, analysis);
-  const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
+  const { rewriteOf, inboxOf } = await previewsOf(context, analysis);
   const notRead = notReadSentence(listNotRead(analysis.result));
   // The plan exists once this run ends, so writing it is not one of its next steps.
-  const progress = { ...(await readProgress(context, { analysis, facts }, { rewriteOf, inboxOf })), hasPlan: true };
+  const progress = { ...(await readProgress(context, { analysis, facts })), hasPlan: true };
   const steps = checklist({
     notRead,
     facts,

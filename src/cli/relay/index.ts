@@ -1,5 +1,4 @@
 import path from 'node:path';
-import { analyse } from '../../analysis/analyse.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -34,6 +33,7 @@ import { generateRelay, type Generated } from './generate.js';
 import { olderCode } from './older-code.js';
 import { report } from './report.js';
 import { runSymfonyRelay } from './symfony.js';
+import { analyseProject } from '../analyse.js';
 
 /** `outboxify relay`: the relay, its whitelist as recorded by the rewrites, and its deployment units. */
 export async function runRelay(options: RelayOptions): Promise<ExitCode> {
@@ -45,7 +45,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   if (isConnector) return runConnector(context, options, await deliveryOf(context, service));
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
-  const { result } = analyse(context.workspace, context.config);
+  const { result } = await analyseProject(context);
   const reasons = (await gate(context, routes, result)).filter(
     ({ code }) => code !== 'no-routes' || options.transport === undefined,
   );
@@ -141,7 +141,7 @@ async function deliveryOf(context: CommandContext, service: ServiceConfig): Prom
     service,
     topics: new Map(routes.map(({ type, destination }) => [type, destination ?? type])),
     obstacles: connectorReasons(service, routes),
-    open: await gate(context, routes, analyse(context.workspace, context.config).result),
+    open: await gate(context, routes, (await analyseProject(context)).result),
   };
 }
 
@@ -155,10 +155,14 @@ async function gate(
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */
-async function subscribersBeside({ cwd, workspace: { surroundings } }: CommandContext): Promise<readonly Subscriber[]> {
+async function subscribersBeside({
+  cwd,
+  out,
+  workspace: { surroundings },
+}: CommandContext): Promise<readonly Subscriber[]> {
   if (surroundings === null) return [];
   const { workspace, config } = await openContext({ cwd: path.join(cwd, surroundings.root), quiet: true });
-  const { result } = analyse(workspace, config);
+  const { result } = await analyseProject({ workspace, config, out });
   return result.subscribers
     .filter(({ file }) => !isInFolder(file, surroundings.project))
     .map((subscriber) => ({ ...subscriber, file: joinPath(surroundings.root, subscriber.file) }));

@@ -1,5 +1,4 @@
 import path from 'node:path';
-import { analyse } from '../../analysis/analyse.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -29,6 +28,7 @@ import { withoutInbox } from './gate.js';
 import { olderCode } from './older-code.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
+import { analyseProject } from '../analyse.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
 export async function runSymfonyRelay(
@@ -43,7 +43,7 @@ export async function runSymfonyRelay(
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
     });
   }
-  const { result } = analyse(context.workspace, context.config);
+  const { result } = await analyseProject(context);
   const reasons = gate(context, service, {
     ...result,
     subscribers: [...result.subscribers, ...externalSubscribers(context)],

@@ -1,3 +1,4 @@
+import { keepingAnalyses } from '../../analysis/recent.js';
 import { CancelledError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { isPushed, openBranches, rememberCheckout, type OpenBranch } from '../../workspace/branches.js';
@@ -35,29 +36,36 @@ export function assertSelection(options: ChangeOptions, name: string | undefined
 export async function runAll(
   context: CommandContext,
   options: ChangeOptions,
-  findJobs: () => Promise<readonly Job[]>,
+  findJobs: (service: string | null) => Promise<readonly Job[]>,
 ): Promise<ExitCode> {
   const { cwd, workspace, config } = context;
   const service =
     options.service === undefined ? null : serviceNamed(workspace, resolveServices(workspace, config), options.service);
   await assertCanSave(cwd, options, []);
-  const jobs = (await findJobs()).filter((job) => service === null || job.service === service.name);
+  const jobs = (await findJobs(service?.name ?? null)).filter(
+    (job) => service === null || job.service === service.name,
+  );
   const open = (await isRepository(cwd)) ? await openBranches(cwd) : [];
   const rows: Row[] = [];
   const count = (...statuses: readonly Row['status'][]): number =>
     rows.filter(({ status }) => statuses.includes(status)).length;
   const print = (): void => printRows(context.out, options, { rows, left: jobs.length - rows.length });
+  const runJobs = async (signal: AbortSignal): Promise<void> => {
+    for (const job of jobs) {
+      if (count('made', 'stacked', 'ready') === options.max) break;
+      const row = await rowOf(
+        { context, options, open, signal },
+        { ...job, position: `${rows.length + 1} of ${jobs.length}` },
+      );
+      rows.push(job.label === job.name ? row : { ...row, label: job.label });
+      // A preview never waits for anything, and Node delivers a signal only between tasks.
+      await new Promise((resolve) => setImmediate(resolve));
+      if (signal.aborted) throw new CancelledError();
+    }
+  };
   try {
-    await withInterrupt(async (signal) => {
-      for (const job of jobs) {
-        if (count('made', 'stacked', 'ready') === options.max) break;
-        const row = await rowOf({ context, options, open, signal }, job);
-        rows.push(job.label === job.name ? row : { ...row, label: job.label });
-        // A preview never waits for anything, and Node delivers a signal only between tasks.
-        await new Promise((resolve) => setImmediate(resolve));
-        if (signal.aborted) throw new CancelledError();
-      }
-    });
+    // Only a job that is redone on another branch needs a further analysis.
+    await (wantsCommit(options) ? keepingAnalyses(() => withInterrupt(runJobs)) : withInterrupt(runJobs));
   } catch (error) {
     // In JSON the error is the one document.
     if (options.format !== 'json' && rows.length > 0) print();

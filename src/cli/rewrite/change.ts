@@ -47,9 +47,11 @@ export async function undoChange(
   wanted: string,
   stages: readonly string[],
 ): Promise<ExitCode> {
+  context.out.progress('Preparing and checking the undo…');
   const plan = prepareUndo(context.workspace, context.config, wanted, stages);
   const { record } = plan;
   const proof = proveUndo(context.workspace, context.config, plan);
+  context.out.progress(null);
   if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
   const changes = [...plan.changes, ...(writes ? recordSupportFiles(context, plan.changes) : [])];

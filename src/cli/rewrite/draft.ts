@@ -1,4 +1,5 @@
 import type { ChangeOutcome } from '../../core/outcome.js';
+import { printable } from '../../report/text.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { recordUndo } from '../../rewrite/engine/undo-records.js';
 import type { Change } from '../../workspace/sink.js';
@@ -7,6 +8,7 @@ import { withExemptions } from '../exemptions.js';
 import type { Description } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
+import { progressPrinter } from '../progress-line.js';
 import { recordSupportFiles } from '../update/support-files.js';
 import { keepAnswers } from './answers.js';
 import type { Job } from './job.js';
@@ -40,8 +42,9 @@ export function branchWords({ about, name, label }: Job): string {
 
 export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
   const { about } = job;
-  context.out.progress(`Preparing and checking the change of ${job.label}…`);
-  const prepared = await job.prepare().finally(() => context.out.progress(null));
+  const label = printable(job.position === undefined ? job.label : `${job.label} (${job.position})`);
+  context.out.progress(`Preparing and checking the change of ${label}…`);
+  const prepared = await job.prepare(progressPrinter(context, `${label}: `)).finally(() => context.out.progress(null));
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),

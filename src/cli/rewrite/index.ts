@@ -7,7 +7,6 @@ import { serviceFacts } from '../../plan/facts.js';
 import { eventOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
-import { prepareRewrite } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/typescript/stacks/supported.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -23,6 +22,7 @@ import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
 import { handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
+import { prepareRewriteOnce } from './prepare.js';
 
 /** `outboxify rewrite <handler> --to <stage>` and `outboxify rewrite --all` */
 export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
@@ -110,14 +110,18 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
     subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventOf).join(', ')})`,
-    async prepare() {
+    async prepare(onProgress) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
       const prepared =
         closed.length > 0
           ? refusedBy(closed)
-          : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
+          : await prepareRewriteOnce({ workspace, config, analysis, onProgress }, findings, to, {
+              ...options,
+              answers,
+              gate: [],
+            });
       assertAnswersFit(answers, prepared, options);
       return prepared;
     },

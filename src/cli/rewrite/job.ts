@@ -1,4 +1,5 @@
 import type { Analysis } from '../../analysis/analysis.js';
+import type { OnProgress } from '../../core/progress.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import type { UndoSubject } from '../../rewrite/engine/undo-records.js';
 import type { CommandContext } from '../context.js';
@@ -20,7 +21,9 @@ export interface Job {
   readonly about: UndoSubject;
   /** First line of the commit. */
   readonly subject: string;
-  prepare(): Promise<Prepared>;
+  /** Its place among the jobs of `--all`, such as `2 of 9`. */
+  readonly position?: string;
+  prepare(onProgress: OnProgress): Promise<Prepared>;
   sections(prepared: Prepared, quote: Quote): readonly Section[];
   /** The same rewrite on another branch; null if its handler or subscriber is not there. */
   again(project: Analysed): Job | null;

@@ -92,7 +92,7 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
   const context = await openContext(options);
   const redone = job.again({ context, analysis: await analyseProject(context) });
   if (redone === null) return null;
-  const draft = await draftOf(context, options, redone);
+  const draft = await draftOf(context, options, { ...redone, position: job.position });
   const others = await dependenciesOf(cwd, job, draft);
   if (signal.aborted) throw new CancelledError();
   for (const other of others) if (await contains(cwd, other.branch.ref, ref)) return stackOn(other, stacking);

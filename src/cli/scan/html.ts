@@ -9,8 +9,8 @@ import type { FindingCard } from '../../report/html/findings.js';
 import type { RewriteVerdict, ToolName } from '../../report/json.js';
 import { serviceOf } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
-import { createInboxPreview, createPreview } from '../explain/preview.js';
 import { projectFacts } from '../facts.js';
+import { previewsOf } from '../previews.js';
 import { readProgress } from '../progress.js';
 import type { Scan } from './run.js';
 
@@ -20,8 +20,8 @@ const mapSize = 15;
 export async function htmlReport(scan: Scan, context: CommandContext, tool: ToolName): Promise<string> {
   const analysis = await scan.analysis();
   const facts = projectFacts(context, analysis);
-  const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
-  const progress = await readProgress(context, { analysis, facts }, { rewriteOf, inboxOf });
+  const { rewriteOf } = await previewsOf(context, analysis);
+  const progress = await readProgress(context, { analysis, facts });
   const cards = [
     ...facts.handlers.flatMap((handler) =>
       handler.findings.map((finding) => ({

@@ -13,7 +13,7 @@ import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
-import { noStep, nextSteps, type Progress } from '../../plan/next.js';
+import { noStep, nextSteps, nextTarget, type Progress } from '../../plan/next.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
@@ -26,7 +26,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
   const { facts } = progress;
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
   const unknown = facts.figures.get('');
-  const [next] = nextSteps(progress);
+  const next = nextTarget(progress);
   return [
     ...services.flatMap((service) => [style.bold(printable(service.config.name)), ...serviceLines(service, facts), '']),
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
@@ -37,7 +37,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
       ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
         ? 'Nothing is left to do here.'
         : noStep
-      : `Next: ${commandLine(next.targets[0])}`,
+      : `Next: ${commandLine(next)}`,
   ].join('\n');
 }
 

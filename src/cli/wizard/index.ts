@@ -1,13 +1,15 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
-import { noStep, nextSteps, type Step } from '../../plan/next.js';
+import { noStep, eachStep, type Step } from '../../plan/next.js';
 import { commandLine } from '../../wizard/question.js';
+import type { Session } from '../../wizard/session.js';
 import { runSession } from '../../wizard/wizard.js';
 import { openContext } from '../context.js';
 import { readProject } from '../facts.js';
 import type { WizardOptions } from '../options.js';
 import { readProgress } from '../progress.js';
 import type { Ui } from '../ui.js';
+import { sharingWorkspaces } from '../same-state.js';
 
 /** `outboxify` alone: leads through the migration on a terminal. Elsewhere it says what is next, and asks nothing. */
 export async function runWizard(options: WizardOptions): Promise<ExitCode> {
@@ -18,17 +20,19 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { out } = context;
   if (!out.isTerminal || options.format === 'json') {
-    const steps = nextSteps(await readProgress(context, await readProject(context)));
+    const steps = eachStep(await readProgress(context, await readProject(context)));
     sayNext(options, { out, steps, flags });
     return exitCode.ok;
   }
-  const [{ terminalAsker }, { openRepository }, { readView }, { runCommandLine }] = await Promise.all([
-    import('../../wizard/ask.js'),
-    import('./repository.js'),
-    import('./view.js'),
-    import('../main.js'),
-  ]);
-  await runSession({
+  const [{ terminalAsker }, { openRepository }, { readView }, { runCommandLine }, { keepingAnalyses }] =
+    await Promise.all([
+      import('../../wizard/ask.js'),
+      import('./repository.js'),
+      import('./view.js'),
+      import('../main.js'),
+      import('../../analysis/recent.js'),
+    ]);
+  const session: Session = {
     asker: terminalAsker,
     style: out.style,
     print: out.print,
@@ -38,13 +42,14 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     flags,
     git: await openRepository(context),
     done: [],
-  });
+  };
+  await sharingWorkspaces(() => keepingAnalyses(() => runSession(session)));
   return exitCode.ok;
 }
 
 interface Next {
   readonly out: Ui;
-  readonly steps: readonly Step[];
+  readonly steps: Iterable<Step>;
   readonly flags: readonly string[];
 }
 
@@ -52,7 +57,7 @@ function sayNext({ format }: WizardOptions, { out, steps, flags }: Next): void {
   const commands = (step: Step): readonly string[] =>
     step.targets.map(({ args }) => commandLine({ args: [...args, ...flags] }));
   if (format === 'json') {
-    const next = steps.map((step) => ({ step: step.id, title: step.title, commands: commands(step) }));
+    const next = [...steps].map((step) => ({ step: step.id, title: step.title, commands: commands(step) }));
     out.print(JSON.stringify({ schemaVersion: 1, next }, null, 2));
     return;
   }

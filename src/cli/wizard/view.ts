@@ -6,7 +6,7 @@ import { handlerTarget, nextSteps, subscriberTarget, type Progress, type Step, t
 import { countFigures, figuresSentence, statsSentence } from '../../report/figures.js';
 import { renderWitnesses } from '../../report/pretty.js';
 import { printable } from '../../report/text.js';
-import { prepareInbox, prepareRewrite, type Prepared } from '../../rewrite/execute.js';
+import type { Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
@@ -20,6 +20,8 @@ import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
 import { withMigrationFlags } from '../rewrite/missing-table.js';
 import { findPendingRewrites, type PendingRewrite } from './repository.js';
+import { progressPrinter } from '../progress-line.js';
+import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
 
 /** Reads what the wizard shows and offers. */
 export async function readView(context: CommandContext): Promise<ProjectView> {
@@ -30,7 +32,6 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
   const progress = await readProgress(context, project);
   const pending = await findPendingRewrites(workspace);
   const steps = nextSteps(progress).flatMap((step) => withoutPending(step, facts, pending));
-  const refused = findRefused(progress);
   out.progress(null);
   const figures = countFigures(analysis.result);
   return {
@@ -38,7 +39,10 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
     summary: `${figuresSentence(figures)} ${statsSentence(analysis.result)}`,
     facts,
     steps,
-    refused,
+    // It takes a plan of every handler and subscriber, and the menu does not show it before the set-up.
+    get refused() {
+      return findRefused(progress);
+    },
     ci: ciOf(context),
     ciWarnings: ciOf(context) === 'present' ? readInstallation(context.cwd).warnings.map(({ message }) => message) : [],
     inFlight: [...new Set(pending.map(({ branch }) => branch))],
@@ -116,17 +120,18 @@ interface Request {
 }
 
 async function prepare(
-  { workspace, config }: CommandContext,
+  context: CommandContext,
   { analysis }: ReadProject,
   { step, subject, answers }: Request,
 ): Promise<Prepared> {
-  const input = { workspace, config, analysis };
-  if (!('findings' in subject)) return prepareInbox(input, subject, { answers });
+  const { workspace, config } = context;
+  const input = { workspace, config, analysis, onProgress: progressPrinter(context, 'Checking the change: ') };
+  if (!('findings' in subject)) return prepareInboxOnce(input, subject, { answers });
   const [finding] = subject.findings;
   if (finding === undefined) throw new Error(`'${subject.name}' has no finding to rewrite.`);
   // The command that writes the change checks the gate.
   const to = step === 'outbox-only' ? step : 'dual-publish';
-  return prepareRewrite(input, findingsOfHandler(analysis, finding) ?? [finding], to, { answers, gate: [] });
+  return prepareRewriteOnce(input, findingsOfHandler(analysis, finding) ?? [finding], to, { answers, gate: [] });
 }
 
 function needsOf({ services }: ProjectFacts, subject: Subject, { changes }: Prepared): readonly string[] {

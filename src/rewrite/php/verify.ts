@@ -1,4 +1,4 @@
-import { analyse } from '../../analysis/analyse.js';
+import { analyseState } from '../../analysis/recent.js';
 import type { Reason } from '../../core/outcome.js';
 import type { Change } from '../../workspace/sink.js';
 import type { RefusalCode } from '../engine/reasons.js';
@@ -14,7 +14,7 @@ export function provePhp({ workspace, config, before, changes, promised, onProgr
   const { problem, isLinted } = checkSyntax(changes);
   const failure = problem ?? findLostCall(changes, promised);
   if (failure !== null) return { problems: [failure], analysis: null, typesChecked: false };
-  const analysis = analyse(changed(workspace, changes), config, { onProgress });
+  const analysis = analyseState('proposed', changed(workspace, changes), config, onProgress);
   const differs = compareRewrite({ before, after: analysis }, promised, 'follow');
   return { problems: differs === null ? [] : [reason('scan-differs', differs)], analysis, typesChecked: isLinted };
 }

@@ -1,0 +1,41 @@
+import type { Analysis } from '../analysis/analysis.js';
+import type { Subscriber } from '../core/finding.js';
+import { getOrMake, oncePerObject } from '../core/memo.js';
+import { phaseCounter } from '../core/progress.js';
+import type { RewriteVerdict } from '../report/json.js';
+import type { CommandContext } from './context.js';
+import { createInboxPreview, createPreview, type PreviewOf } from './explain/preview.js';
+import { progressPrinter } from './progress-line.js';
+
+/** Each plans a rewrite when it is first asked for, and shows that as progress. */
+export interface Previews {
+  readonly rewriteOf: PreviewOf;
+  readonly inboxOf: (subscriber: Subscriber) => RewriteVerdict;
+}
+
+const known = new WeakMap<Analysis, Promise<Previews>>();
+
+/** Returns the previews of the project that `analysis` was made of. */
+export function previewsOf(context: CommandContext, analysis: Analysis): Promise<Previews> {
+  // Previews assume generated code that may be missing. With a copy, a real rewrite shares none of their memos.
+  return getOrMake(known, analysis, () => create(context, { ...analysis }));
+}
+
+async function create(context: CommandContext, analysis: Analysis): Promise<Previews> {
+  const { findings, subscribers } = analysis.result;
+  const total = findings.length + subscribers.length;
+  const onProgress = progressPrinter(context);
+  if (total > 0) onProgress({ phase: 'planning', count: 1, total, file: '' });
+  const count = phaseCounter(onProgress, 'planning', () => total);
+  const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
+  return {
+    rewriteOf: oncePerObject((finding) => {
+      count(finding.handler.file);
+      return rewriteOf(finding);
+    }),
+    inboxOf: oncePerObject((subscriber) => {
+      count(subscriber.file);
+      return inboxOf(subscriber);
+    }),
+  };
+}

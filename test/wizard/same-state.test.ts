@@ -1,0 +1,87 @@
+import { appendFileSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, expect, test, vi } from 'vitest';
+import { terminalAsker } from '../../dist/src/wizard/ask.js';
+import { outboxify } from '../cli/in-process.js';
+import { orderProject } from '../cli/project.js';
+import { createRepository } from '../cli/repository.js';
+import { pretendSlowTerminal, restoreTerminal } from '../cli/slow-terminal.js';
+import { temporaryProject } from '../project.js';
+import { shopFiles } from '../symfony/rewrites.js';
+
+afterEach(restoreTerminal);
+
+/** Counts the work of a command by its progress lines. */
+function workIn(stderr: string): { analyses: number; verifications: number; plans: number } {
+  const lines = stderr.split('\r\x1b[2K');
+  const count = (line: RegExp): number => lines.filter((each) => line.test(each)).length;
+  return {
+    analyses: count(/^Parsing files 1 of/),
+    verifications: count(/: Parsing files 1 of/),
+    plans: count(/^Planning rewrites (?!1 of)/),
+  };
+}
+
+async function withOutbox(files: Readonly<Record<string, string>>, tool = 'sql'): Promise<string> {
+  const cwd = temporaryProject(files);
+  expect(await outboxify(['migration', 'outbox', '--tool', tool, '--write'], { cwd })).toMatchObject({ code: 0 });
+  return cwd;
+}
+
+/** Takes the first rewrite that the wizard offers, keeps it as `keep` says, and finishes. */
+async function rewriteOne(cwd: string, keep: () => string, env = {}): ReturnType<typeof outboxify> {
+  let isDone = false;
+  vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
+    if (message !== 'What next?') return Promise.resolve(keep());
+    const rewrite = isDone ? undefined : choices.find(({ value }) => value.startsWith('dual-publish'));
+    isDone = true;
+    return Promise.resolve(rewrite?.value ?? 'finish');
+  });
+  pretendSlowTerminal();
+  return outboxify(['--no-color'], { cwd, env });
+}
+
+test('the analysis that verified a rewrite serves its command and the next state', async () => {
+  const { stdout, stderr } = await rewriteOne(await withOutbox(shopFiles(['Direct'])), () => 'write');
+  expect(stdout).toContain('1 dual-publish');
+  expect(workIn(stderr)).toMatchObject({ analyses: 1, verifications: 1 });
+});
+
+test('an edit while the wizard waits is seen, and kept', async () => {
+  const cwd = await withOutbox(shopFiles([]));
+  const file = path.join(cwd, 'src/Service/PublishingConsumer.php');
+  const { stderr } = await rewriteOne(cwd, () => {
+    appendFileSync(file, '// edited\n');
+    return 'write';
+  });
+  expect(readFileSync(file, 'utf8')).toMatch(/\$this->outbox->[^]*\/\/ edited/);
+  expect(workIn(stderr)).toMatchObject({ analyses: 2, verifications: 2 });
+});
+
+test('back from a new branch, scripts are neither analysed nor planned again', async () => {
+  const cwd = await withOutbox(orderProject, 'typeorm');
+  const { stdout, stderr } = await rewriteOne(cwd, () => 'branch', createRepository(cwd).env);
+  expect(stdout).toContain('Back on main.');
+  expect(workIn(stderr).analyses).toBe(1);
+  expect(stderr.slice(stderr.indexOf('the change of'))).not.toMatch(/Planning|Checking|Parsing/);
+});
+
+test('--all analyses the branch with the table once for all handlers', async () => {
+  const cwd = temporaryProject(shopFiles(['Direct', 'EarlyReturn']));
+  const { env, git } = createRepository(cwd);
+  await outboxify(['migration', 'outbox', '--tool', 'sql', '--branch'], { cwd, env });
+  git('switch', 'main');
+  pretendSlowTerminal();
+  const { stderr } = await outboxify(['rewrite', '--all', '--branch', '--max', '2'], { cwd, env });
+  expect(stderr).toMatch(/\(2 of \d\): Parsing files/);
+  expect(workIn(stderr)).toMatchObject({ analyses: 2, verifications: 2 });
+});
+
+test('a command that names only the next step plans no later one', async () => {
+  const cwd = await withOutbox(shopFiles(['Direct', 'EarlyReturn']));
+  pretendSlowTerminal();
+  process.stdin.isTTY = false;
+  const plans = async (...args: string[]): Promise<number> => workIn((await outboxify(args, { cwd })).stderr).plans;
+  expect(await plans()).toBe(0);
+  expect(await plans('--format', 'json')).toBeGreaterThan(0);
+});
