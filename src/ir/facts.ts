@@ -271,6 +271,8 @@ export interface ExportFact {
 }
 
 export interface FileFacts {
+  /** Only of PHP without syntax errors. */
+  readonly tree?: PackedTree;
   readonly file: string;
   readonly imports: readonly ImportFact[];
   readonly exports: readonly ExportFact[];
@@ -297,3 +299,12 @@ export interface FileFacts {
 
 /** Local name of what a module exports as a whole and gives no name: `export default new Bus()`. */
 export const EXPORTED = 'exports';
+
+/** A syntax tree in a compact form that only its front end reads. */
+export interface PackedTree {
+  /** Of the text that was parsed. */
+  readonly digest: string;
+  /** The types and fields of its nodes, one on each line. */
+  readonly names: string;
+  readonly numbers: string;
+}

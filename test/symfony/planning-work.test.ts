@@ -2,12 +2,11 @@ import { readFileSync } from 'node:fs';
 import { globSync } from 'tinyglobby';
 import { expect, test } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import { readFacts } from '../../src/frontends/php/facts.js';
+import { packTree, unpackTree } from '../../src/frontends/php/packed-tree.js';
 import { parsePhp } from '../../src/frontends/php/parse.js';
 import { visitNodes, type PhpTree } from '../../src/frontends/php/syntax.js';
 import { readSymfonySettings } from '../../src/frontends/symfony/read-settings.js';
 import { mayBuildInTest, mayCreate } from '../../src/rewrite/php/source/mentions.js';
-import { parseOutline } from '../../src/rewrite/php/source/outline.js';
 import { PhpProject } from '../../src/rewrite/php/source/project.js';
 import type { Cache } from '../../src/workspace/cache.js';
 import { defaultConfig } from '../../src/workspace/config.js';
@@ -45,17 +44,16 @@ enum E { case F; public static function g() { return <<<T
   }
   T; } }`;
 
-test('parsing each method on demand gives the tree of the whole file', () => {
-  const facts = readFacts('a.php', parsePhp(ODD));
-  expect(parseOutline(ODD, facts).commentsNear).toBeDefined();
-  const edited = ODD.replace('/* c */', 'more();\n');
-  expect(dump(parseOutline(edited, facts))).toBe(dump(parsePhp(edited)));
+test('a packed tree unpacks to the same tree, and only for the same text', () => {
+  expect(unpackTree(packTree(parsePhp(ODD)), ODD.replace('a()', 'z()'))).toBeNull();
   for (const text of [
     ODD,
+    '',
+    `<?php echo ${'$a . '.repeat(8_000)} 1;`,
     ...globSync('fixtures/symfony-rewrites/app/src/**/*.php').map((file) => readFileSync(file, 'utf8')),
   ]) {
     const tree = parsePhp(text);
-    expect(dump(parseOutline(text, readFacts('a.php', tree)))).toBe(dump(tree));
+    expect(dump(unpackTree(packTree(tree), text) as PhpTree)).toBe(dump(tree));
   }
 });
 

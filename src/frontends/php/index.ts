@@ -7,6 +7,7 @@ import { groupBy } from '../../core/group.js';
 import { buildOf } from '../../workspace/package.js';
 import { readFacts } from './facts.js';
 import { TEST_FILE } from './heuristics.js';
+import { packTree } from './packed-tree.js';
 import { parsePhp } from './parse.js';
 import { lineOf } from './syntax.js';
 import { isInstalledOrCompiled } from '../../workspace/php-sources.js';
@@ -51,7 +52,9 @@ function readSource(file: string, text: string): Reading {
     const facts = readFacts(file, tree);
     // The innermost error is nearest to the mistake.
     const error = tree.errors.toSorted((a, b) => a.end - b.end || b.start - a.start)[0];
-    return error === undefined ? { facts } : { facts, problem: syntaxError(file, lineOf(tree, error.start)) };
+    return error === undefined
+      ? { facts: { ...facts, tree: packTree(tree) } }
+      : { facts, problem: syntaxError(file, lineOf(tree, error.start)) };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     return { skipped: { file, reason: 'unparsable', message: `'${file}' can't be parsed: it nests code too deeply.` } };

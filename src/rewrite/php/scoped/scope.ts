@@ -112,7 +112,6 @@ export function readFunction(plan: Plan, span: Finding['handler']['span']): Loca
     );
     return null;
   }
-  if (found.file.errors.length === 0) return found;
   // Imports and the constructor are edited too, so only an error inside another method's body is harmless.
   const { file, node } = found;
   const others = (node.parent?.children ?? []).filter((each) => each !== node && each.type === 'method_declaration');

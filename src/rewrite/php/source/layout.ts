@@ -38,8 +38,7 @@ export function replace({ path }: PhpFile, { start, end }: Range, text: string):
 
 /** Widens a range by the comments on the lines directly above it and at the end of its last line. */
 export function withComments(file: PhpFile, range: Range): Range {
-  const { text } = file;
-  const comments = file.commentsNear?.(range) ?? file.comments;
+  const { text, comments } = file;
   let { start, end } = range;
   for (const comment of comments.toReversed()) {
     const isAbove = comment.end <= start && /^[ \t]*\r?\n?[ \t]*$/.test(text.slice(comment.end, start));

@@ -10,10 +10,9 @@ import {
   type PhpTree,
 } from '../../../frontends/php/syntax.js';
 import type { Range } from '../../../ir/facts.js';
-import { LazyMethod, type Outline } from './outline.js';
 
 /** A parsed file of the project. */
-export interface PhpFile extends Outline {
+export interface PhpFile extends PhpTree {
   readonly path: string;
 }
 
@@ -111,7 +110,6 @@ export const parameterNames = oncePerNode(({ file, node }) => parametersOf(node)
 
 /** The name of a declaration, or of the function or method that a call runs. A variable keeps its `$`. */
 export function nameOf(file: PhpTree, node: PhpNode): string {
-  if (node instanceof LazyMethod) return node.name;
   return sourceOf(file, fieldOf(node, 'name') ?? fieldOf(node, 'function')).replace(/^[\\&]\s*/, '');
 }
 

@@ -3,6 +3,7 @@ import type { Span } from '../../../core/place.js';
 import { classNameOf, nameScopeAt } from '../../../frontends/php/names.js';
 import type { FileFacts } from '../../../ir/facts.js';
 import { shortName } from '../../../ir/php.js';
+import { unpackTree } from '../../../frontends/php/packed-tree.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { applicationFiles } from '../../../workspace/php-sources.js';
@@ -20,7 +21,6 @@ import {
   type PhpFile,
 } from './nodes.js';
 import { isPhp } from '../../engine/languages.js';
-import { parseOutline } from './outline.js';
 
 /** A class, interface, trait or enum of the project. */
 export interface PhpClass extends Located {
@@ -49,8 +49,8 @@ export class PhpProject {
   readonly mappingFiles: readonly string[];
   private readonly index: () => ClassIndex;
 
-  /** `factsOf` returns what the analysis knows about a file without syntax errors. */
-  constructor(workspace: Workspace, root: string, factsOf?: (path: string) => FileFacts | undefined) {
+  /** A file that has not changed since its `facts` were read is not parsed again. */
+  constructor(workspace: Workspace, root: string, facts?: ReadonlyMap<string, FileFacts>) {
     const read = oncePerText((path) => workspace.read(path));
     const files = applicationFiles(workspace, root);
     const paths = files.filter(isPhp);
@@ -58,8 +58,8 @@ export class PhpProject {
     this.file = oncePerText((path) => {
       const text = isPhp(path) ? read(path) : null;
       if (text === null) return null;
-      const facts = factsOf?.(path);
-      return facts === undefined ? parseFile(path, text) : Object.assign(parseOutline(text, facts), { path });
+      const packed = facts?.get(path)?.tree;
+      return { ...((packed && unpackTree(packed, text)) ?? parsePhp(text)), path };
     });
     this.text = (path) => read(path) ?? '';
     let texts: readonly string[] | undefined;

@@ -20,9 +20,7 @@ const sharedBy = oncePerObject((analysis: Analysis) => {
   const publishes = findings.filter(isForOutbox).map(({ publish }) => publish);
   const unpaired = safe.filter(({ reason }) => reason === 'no-write' || reason === 'exclusive-branches');
   const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
-  const broken = new Set(analysis.result.skipped.map(({ file }) => file));
   return {
-    factsOf: (file: string) => (broken.has(file) ? undefined : analysis.facts.get(file)),
     calls: oncePerText(
       (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
     ),
@@ -40,7 +38,7 @@ export class PhpCode {
   constructor(readonly context: CodemodContext) {
     const { analysis, workspace, service } = context;
     const shared = getOrMake(sharedBy(analysis).services, service.root, (root) => ({
-      project: new PhpProject(workspace, root, sharedBy(analysis).factsOf),
+      project: new PhpProject(workspace, root, analysis.facts),
       settings: readSymfonySettings(workspace, root),
     }));
     this.project = shared.project;
