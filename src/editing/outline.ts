@@ -3,7 +3,9 @@ import { oncePerObject, oncePerPair } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { isAssignment, walk } from './ast.js';
 
-/** Returns a memoized function that lists the outermost wanted nodes below a node, in source order. */
+const { LastToken } = ts.SyntaxKind;
+
+/** Returns a memoized function that lists the outermost wanted nodes below a node, in source order. Tokens are skipped. */
 export function outlineOf(
   isWanted: (node: ts.Node) => boolean,
   isSkipped: (node: ts.Node) => boolean = () => false,
@@ -11,7 +13,7 @@ export function outlineOf(
   return oncePerObject((root: ts.Node) => {
     const found: ts.Node[] = [];
     const visit = (node: ts.Node): void => {
-      if (isSkipped(node)) return;
+      if (node.kind <= LastToken || isSkipped(node)) return;
       if (isWanted(node)) found.push(node);
       else node.forEachChild(visit);
     };

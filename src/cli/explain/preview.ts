@@ -37,7 +37,12 @@ export async function createPreview(
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const complete: Config = { ...config, services };
-  const { workspace: withOutbox, obstacles } = await addCode(workspace, complete, 'store');
+  const withNodeCode = await addNodeCode(
+    workspace,
+    { ...config, services: reachedServices(services, analysis) },
+    'store',
+  );
+  const { workspace: withOutbox, obstacles } = await addSymfonyCode(withNodeCode, complete, 'outbox');
   const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete, onProgress }, toVerify);
   const { neededFlags } = await import('../migration/command.js');
   const { expectJoins } = await import('./future-join.js');
@@ -86,6 +91,17 @@ export async function createPreview(
     known.set(key, found);
     return found;
   };
+}
+
+/** Returns the services that the findings run through. No plan needs the generated code of another. */
+function reachedServices(services: readonly ServiceConfig[], { result }: Analysis): readonly ServiceConfig[] {
+  const places = result.findings.flatMap(({ handler, publish, writes }) => [
+    handler,
+    ...[publish, ...writes].flatMap((effect) => [effect, ...effect.path]),
+  ]);
+  const files = new Set(places.map(({ span }) => span.file));
+  const folders = new Set([...files].map((file) => (serviceOf(services, file) ?? services[0])?.outbox));
+  return services.filter(({ outbox }) => folders.has(outbox));
 }
 
 function keyOf({ handler }: Finding): string {

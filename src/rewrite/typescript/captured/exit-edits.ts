@@ -4,7 +4,7 @@ import type { EditSet } from '../../../editing/edits.js';
 import { freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { quoted } from '../../../editing/style.js';
 import { alwaysExits, targetOf, type Exit } from '../trace/exits.js';
-import { type StatementSpan } from '../trace/span.js';
+import type { StatementSpan } from '../trace/span.js';
 import { fileOf } from '../trace/trace.js';
 
 /** How the result of a scope's callback gets to the code after the span. The statements have no semicolons. */

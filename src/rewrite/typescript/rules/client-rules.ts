@@ -158,7 +158,7 @@ function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts
     ts.isObjectLiteralExpression,
   )
     .flatMap(({ properties }) => properties.filter((each) => keyOf(each) === 'query'))
-    .filter((each) => [...originOf(code, each).nodes].some(opensTransaction));
+    .filter((each) => originOf(code, each).nodes.some(opensTransaction));
   const packaged = findCalls(code, /yates/).filter(
     ({ expression }) => packageExportOf(code, expression)?.module === '@cerebruminc/yates',
   );

@@ -17,13 +17,16 @@ export function checkEvictions(state: PlanState): void {
   const write = steps.find(isWrite);
   const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
   const found: ts.Node[] = [];
+  const visitCall = (node: ts.CallExpression): void => {
+    const functions = calledBy(code, node);
+    if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
+    for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
+  };
   const search = (root: ts.Node, from: number): void => {
     for (const node of callsBelow(root)) {
       if (ts.isCallExpression(node) && node.pos >= from && !seen.has(node)) {
         if (code.generatedName(node) === 'afterCommit') continue;
-        const functions = calledBy(code, node);
-        if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
-        for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
+        visitCall(node);
       }
       search(node, from);
     }

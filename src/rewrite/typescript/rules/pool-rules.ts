@@ -28,9 +28,10 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
     namesReplica(name) ||
     ((lifetime === 'call' || (lifetime === 'unknown' && isProven && !isHandedOn(at, name))) &&
       !callers.has(enclosingFunction(at) ?? at));
+  const withLibraries = code.withLibraries();
   return queries.every((step) => {
     const root = rootOf(code, step);
-    const { nodes, isComplete } = originOf(code.withLibraries(), root);
+    const { nodes, isComplete } = originOf(withLibraries, root);
     if (namesReplica(root.getText()) || others.some(({ at }) => nodes.has(at))) return false;
     return others.every(isApart) || (isComplete && chosen.some(({ at }) => nodes.has(at)));
   });

@@ -255,7 +255,9 @@ const findTimedTables = oncePerService(({ context: { workspace, service } }, _: 
       (file) =>
         /\.(?:sql|[cm]?[jt]s)$/.test(file) && isInFolder(file, service.root) && !isInFolder(file, service.outbox),
     )
-    .flatMap((file) => (workspace.read(file) ?? '').split(/(?=create ?table\b|\bpgTable\()/i))
+    .map((file) => workspace.read(file) ?? '')
+    .filter((text) => /now|timestamp|CreateDateColumn/i.test(text))
+    .flatMap((text) => text.split(/(?=create ?table\b|\bpgTable\()/i))
     .filter((text) => DATABASE_TIME.test(text))
     .map((text) => text.toLowerCase().replaceAll('_', '')),
 );

@@ -59,7 +59,7 @@ export const findQueryingValidators = oncePerService((code: Code, _: null): read
     isValidator,
   ).filter((node) =>
     (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((given) =>
-      [...originOf(code, given).nodes].some(isQuery),
+      originOf(code, given).nodes.some(isQuery),
     ),
   );
 });

@@ -78,32 +78,48 @@ export function keyOf({ name }: ts.ObjectLiteralElementLike): string {
 
 /** All code that goes into a value. */
 export interface Origin {
-  readonly nodes: ReadonlySet<ts.Node>;
+  readonly nodes: { has(node: ts.Node): boolean; some(test: (node: ts.Node) => boolean): boolean };
   /** False if it also depends on a parameter, or on a field that is injected. */
   readonly isComplete: boolean;
 }
 
-export const originOf = oncePerView((code: Code, start: ts.Node): Origin => {
-  const nodes = new Set<ts.Node>();
+export const originOf = oncePerView((code, start: ts.Node): Origin => {
+  const parts: ReadonlySet<ts.Node>[] = [];
+  const nodes: Origin['nodes'] = {
+    has: (node) => parts.some((part) => part.has(node)),
+    some: (test) => parts.some((part) => [...part].some(test)),
+  };
   const values = new Set([start]);
   let isComplete = true;
   for (const value of values) {
     if (values.size > MAX_VALUES) return { nodes, isComplete: false };
-    const visit = (node: ts.Node): boolean => {
-      if (ts.isTypeNode(node) && !ts.isExpressionWithTypeArguments(node)) return false;
-      nodes.add(node);
-      if (ts.isIdentifier(node) && !isReference(node)) return false;
-      const found = [...valuesOf(code, node), ...calledBy(code, node)];
-      for (const each of found) values.add(each);
-      const isGiven = ts.isIdentifier(node)
-        ? findVariable(node, node.text) !== null && importOf(code, node.getSourceFile(), node.text) === null
-        : node.kind === ts.SyntaxKind.ThisKeyword;
-      if (found.length === 0 && isGiven) isComplete = false;
-      return found.length === 0 || !ts.isPropertyAccessExpression(node);
-    };
-    if (visit(value)) walk(value, visit);
+    const part = readValue(code, value);
+    parts.push(part.nodes);
+    for (const each of part.values) values.add(each);
+    isComplete &&= part.isComplete;
   }
   return { nodes, isComplete };
+});
+
+/** Returns the nodes of one value, and the values that it names. Most origins share their large parts, such as a model's class. */
+const readValue = oncePerView((code, value: ts.Node) => {
+  const nodes = new Set<ts.Node>();
+  const values = new Set<ts.Node>();
+  let isComplete = true;
+  const visit = (node: ts.Node): boolean => {
+    if (ts.isTypeNode(node) && !ts.isExpressionWithTypeArguments(node)) return false;
+    nodes.add(node);
+    if (ts.isIdentifier(node) && !isReference(node)) return false;
+    const found = [...valuesOf(code, node), ...(ts.isCallExpression(node) ? calledBy(code, node) : [])];
+    for (const each of found) values.add(each);
+    const isGiven = ts.isIdentifier(node)
+      ? findVariable(node, node.text) !== null && importOf(code, node.getSourceFile(), node.text) === null
+      : node.kind === ts.SyntaxKind.ThisKeyword;
+    if (found.length === 0 && isGiven) isComplete = false;
+    return found.length === 0 || !ts.isPropertyAccessExpression(node);
+  };
+  if (visit(value)) walk(value, visit);
+  return { nodes, values, isComplete };
 });
 
 /** Returns the functions of the project that a call runs, except the generated ones. */

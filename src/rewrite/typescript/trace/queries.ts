@@ -213,21 +213,21 @@ function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boole
   return isRead || kind === 'awaited' || (isLazy && isRun) ? 'read' : null;
 }
 
-function hasUnsupportedSql(code: Code, { node, method }: Link): boolean {
+const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
   const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
   return texts.some((text) => NOT_IN_TRANSACTION.test(code.isJoined ? text.replace(RESTORED, '') : text));
-}
+});
 
 /** PostgreSQL holds such a lock until the scope's commit. MySQL would commit before it. */
-function locksTable(code: Code, { node }: Link): boolean {
+const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isLock = /^(?:sql)?[\s`'"]*(?:LOCK\s+TABLE|REFRESH\s+MATERIALIZED\s+VIEW)\s[^;]*[\s;`'"]*$/i.test(
     statement?.getText() ?? '',
   );
   return isLock && code.isJoined && code.context.service.database === 'postgresql';
-}
+});
 
 /** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */
 export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly string[] {

@@ -10,7 +10,7 @@ import {
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { sourcesOf } from '../../trace/sources.js';
+import { sourcesOf, sourcesWith } from '../../trace/sources.js';
 
 /**
  * Returns what lets one function act as several subscribers: a variable from a loop or a factory around it, or `this` of
@@ -46,17 +46,15 @@ export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node |
 function hasSeveralInstances(code: Code, self: ts.Node): boolean {
   const name = ts.findAncestor(self, ts.isClassLike)?.name?.text;
   if (name === undefined) return false;
-  const uses = sourcesOf(code)
-    .filter(({ text }) => text.includes(`extends ${name}`) || text.includes(`new ${name}`))
-    .flatMap(({ file }) => {
-      const found: ts.Node[] = [];
-      const isUse = (node: ts.Node): boolean =>
-        (ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent))) &&
-        node.expression.getText() === name;
-      const source = code.project.source(file);
-      if (source !== null) walk(source, (node) => void (isUse(node) && found.push(node)));
-      return found;
-    });
+  const uses = sourcesWith(code, new RegExp(`(?:extends|new) ${name.replaceAll('$', '\\$')}`)).flatMap(({ file }) => {
+    const found: ts.Node[] = [];
+    const isUse = (node: ts.Node): boolean =>
+      (ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent))) &&
+      node.expression.getText() === name;
+    const source = code.project.source(file);
+    if (source !== null) walk(source, (node) => void (isUse(node) && found.push(node)));
+    return found;
+  });
   const kinds = new Set(uses.map((node) => (ts.isNewExpression(node) ? node.getText() : node)));
   return kinds.size > 1 || uses.some(isRepeated);
 }
