@@ -24,16 +24,15 @@ export function indexClasses(paths: readonly string[], read: (path: string) => s
     let mayBeInClass = false;
     for (const { 0: keyword, index } of text.matchAll(KEYWORD)) {
       const kind = keyword.toLowerCase();
-      if (kind === 'use' || kind === 'extends' || kind === 'implements') {
-        const clause = matchAt(kind === 'use' ? IMPORT : NAMES, text, index + kind.length)?.[0] ?? '';
-        // An import counts only if it renames a class: a clause then has the other name.
-        if (kind === 'use' && !mayBeInClass && !/\bas\b/i.test(clause)) continue;
-        for (const name of clause.match(SHORT_NAME) ?? []) add(inheriting, name.toLowerCase(), path);
-      } else {
-        mayBeInClass = true;
-        const name = matchAt(DECLARED, text, index)?.[1];
-        if (name !== undefined) add(declaring, name, path);
-      }
+      const isClause = kind === 'use' || kind === 'extends' || kind === 'implements';
+      mayBeInClass ||= !isClause;
+      const declared = isClause ? undefined : matchAt(DECLARED, text, index)?.[1];
+      if (declared !== undefined) add(declaring, declared, path);
+      if (!isClause) continue;
+      const clause = matchAt(kind === 'use' ? IMPORT : NAMES, text, index + kind.length)?.[0] ?? '';
+      // An import counts only if it renames a class: a clause then has the other name.
+      if (kind === 'use' && !mayBeInClass && !/\bas\b/i.test(clause)) continue;
+      for (const name of clause.match(SHORT_NAME) ?? []) add(inheriting, name.toLowerCase(), path);
     }
   }
   return { declaring, inheriting };
