@@ -114,3 +114,11 @@ test('the analysis of PHP is cached until a source or the configuration changes'
     expect(scan().said).not.toEqual(before);
   }
 });
+
+test('the index of texts finds every part of a file', () => {
+  const text = '<?php new ÜberOrderID(A);';
+  const project = new PhpProject(memoryWorkspace({ 'a.php': '', 'b.php': text }), '.');
+  for (let start = 0; start < text.length; start += 1)
+    for (let end = start + 1; end <= text.length; end += 1)
+      expect(project.filesMentioning(text.slice(start, end))).toEqual(['b.php']);
+});

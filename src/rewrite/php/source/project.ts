@@ -21,6 +21,7 @@ import {
   type PhpFile,
 } from './nodes.js';
 import { isPhp } from '../../engine/languages.js';
+import { indexTexts } from './text-search.js';
 
 /** A class, interface, trait or enum of the project. */
 export interface PhpClass extends Located {
@@ -62,10 +63,8 @@ export class PhpProject {
       return { ...((packed && unpackTree(packed, text)) ?? parsePhp(text)), path };
     });
     this.text = (path) => read(path) ?? '';
-    let texts: readonly string[] | undefined;
-    this.filesMentioning = oncePerText((word) =>
-      paths.filter((_, at) => (texts ??= paths.map(this.text))[at]?.includes(word)),
-    );
+    let search: PhpProject['filesMentioning'] | undefined;
+    this.filesMentioning = oncePerText((word) => (search ??= indexTexts(paths, this.text))(word));
     let index: ClassIndex | undefined;
     this.index = () =>
       (index ??= indexClasses(

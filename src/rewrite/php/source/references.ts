@@ -1,5 +1,4 @@
-import { oncePerObject, oncePerText } from '../../../core/memo.js';
-import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { oncePerObject } from '../../../core/memo.js';
 import { findAll, isFunction, nameOf, parametersOf, type PhpFile } from './nodes.js';
 import { isTestFile, type PhpProject } from './project.js';
 import type { TakesReference } from './variables.js';
@@ -13,15 +12,11 @@ export const referenceTakers = oncePerObject((project: PhpProject): TakesReferen
   const marked = project
     .filesMentioning('&')
     .filter((path) => !isTestFile(path) && mayTake(project.text(path)))
-    .map((path) => ({ path, text: project.text(path).toLowerCase() }));
-  const isTaker = oncePerText((name) =>
-    marked.some(({ path, text }) => {
-      const file = text.includes(name) ? project.file(path) : null;
-      return file !== null && takersIn(file).has(name);
-    }),
-  );
+    .flatMap((path) => project.file(path) ?? []);
+  const names = new Set(marked.flatMap(takersIn));
   // A closure has no name, and neither has a call through a variable.
-  return (name) => BUILT_IN.test(name) || isTaker(name.toLowerCase()) || (name === '' && isTaker('__invoke'));
+  if (names.has('__invoke')) names.add('');
+  return (name) => BUILT_IN.test(name) || names.has(name.toLowerCase());
 });
 
 /** Whether some code has a `&` before a variable, other than in `&&`, an assignment, a `foreach` or a closure's `use`. */
@@ -30,12 +25,8 @@ function mayTake(text: string): boolean {
   return mark.test(text) && mark.test(text.replace(/\)\s*use\s*\([\w\s$&,]*\)/g, ''));
 }
 
-const takersIn = oncePerObject((file: PhpFile): ReadonlySet<string> => {
-  const isPlain = (node: PhpNode): boolean => isFunction(node) && !mayTake(sourceOf(file, node));
-  const takers = findAll([file.root], isFunction, isPlain).filter(
-    (fn) =>
-      !isPlain(fn) &&
-      parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')),
-  );
-  return new Set(takers.map((fn) => nameOf(file, fn).toLowerCase()));
-});
+function takersIn(file: PhpFile): readonly string[] {
+  return findAll([file.root], isFunction)
+    .filter((fn) => parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')))
+    .map((fn) => nameOf(file, fn).toLowerCase());
+}
