@@ -1,55 +1,52 @@
-// Runs one relay in a process of its own, on a backlog: node measure.mjs <candidate> <url> <amqp or none> <count> <seconds>
-// Prints how many messages a second were confirmed, from the first one to the last, or to the end of the time.
+// Runs one relay in a process of its own, on a backlog; relay.mjs passes the settings as JSON.
+// Prints how many messages were confirmed and what that took, from the first one to the last, or to the end of the time.
 import { connect } from 'amqplib';
 import pg from 'pg';
-import { withConnection } from '../../dist/src/schema/connection.js';
-import { buildCode } from '../faults/code.mjs';
-import { candidates } from './candidates.mjs';
+import { candidates, loaderOf } from './candidates.mjs';
+import { readDatabaseCpu } from './database.mjs';
 
-const [name, url, amqpUrl, countText, secondsText] = process.argv.slice(2);
+const { name, url, brokerUrl, queue, folder, seconds, ahead, count } = JSON.parse(process.argv[2]);
 const candidate = candidates[name];
-const { ahead = 0, count = Number(countText) } = candidate;
-await candidate.prepare(url, ahead + count);
-// As a table in use is: the planner knows it.
-if (candidate.database === 'postgresql') await withConnection(url, (connection) => connection.execute('ANALYZE'), { isWriting: true });
-
+const generated = loaderOf(folder);
 if (ahead > 0) await holdSnapshot();
 
-const queue = `bench_${process.pid}`;
-const connection = amqpUrl === 'none' ? null : await connect(amqpUrl);
-const channel = await connection?.createConfirmChannel();
+const channel = brokerUrl === null ? null : await (await connect(brokerUrl)).createChannel();
 await channel?.assertQueue(queue, { durable: true });
-const send = (text) =>
-  channel === undefined ? Promise.resolve() : new Promise((resolve, reject) => {
-    channel.publish('', queue, Buffer.from(text), { persistent: true, mandatory: true }, (error) => (error ? reject(error) : resolve()));
-  });
+const route = { transport: 'amqp', queue };
+const publisher = new (generated('relay/amqp-publisher').AmqpPublisher)(brokerUrl);
+if (channel !== null) await publisher.publish(route, { id: 'connects', payload: '{}' });
 
 let waiting = ahead;
 let confirmed = 0;
-let startedAt = 0;
+let start = null;
 let done = () => undefined;
 const finished = new Promise((resolve) => { done = resolve; });
-const code = buildCode();
+for (const method of ['publish', 'publishCaptured']) publisher[method] = counted(publisher[method].bind(publisher));
 setTimeout(() => done(), 300_000).unref();
-await candidate.start(url, async (text) => {
-  if (waiting > 0) {
-    waiting -= 1;
-    return;
-  }
-  if (startedAt === 0) {
-    startedAt = performance.now();
-    setTimeout(() => done(), Number(secondsText) * 1_000);
-  }
-  await send(text);
-  confirmed += 1;
-  if (confirmed === count) done();
-}, code);
+await candidate.start(url, (message) => publisher.publish(route, { id: message.eventId, payload: JSON.stringify(message) }), { generated, queue, publisher });
 await finished;
-const rate = confirmed / ((performance.now() - startedAt) / 1_000);
-code.remove();
+if (confirmed === 0) throw new Error(`'${name}' published nothing.`);
+const { user, system } = process.cpuUsage(start.cpu);
+const result = { count: confirmed, seconds: (performance.now() - start.at) / 1_000, relayCpu: (user + system) / 1e6, databaseCpu: readDatabaseCpu(url) - start.databaseCpu };
 await channel?.deleteQueue(queue);
-process.stdout.write(JSON.stringify({ rate, confirmed }));
+process.stdout.write(JSON.stringify(result));
 process.exit(0);
+
+function counted(send) {
+  return async (to, message) => {
+    if (waiting > 0) {
+      waiting -= 1;
+      return;
+    }
+    if (start === null) {
+      start = { databaseCpu: readDatabaseCpu(url), cpu: process.cpuUsage(), at: performance.now() };
+      setTimeout(() => done(), seconds * 1_000);
+    }
+    if (channel !== null) await send(to, message);
+    confirmed += 1;
+    if (confirmed === count) done();
+  };
+}
 
 /** What a report or a dump does: until this process ends, no version of a row that is there now can be cleaned up. */
 async function holdSnapshot() {
