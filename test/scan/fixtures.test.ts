@@ -3,7 +3,6 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 
-import type { Finding } from '../../src/core/finding.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { defaultConfig } from '../../src/workspace/config.js';
