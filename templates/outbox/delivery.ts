@@ -64,6 +64,7 @@ export interface CapturedRoute {
 /** Whether a route lets its rows go to a destination. */
 export function allows({ destinations }: CapturedRoute, destination: string): boolean {
   return destinations.some((pattern) => {
+    if (!pattern.includes('*')) return pattern === destination;
     const parts = pattern.split('*').map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
     return new RegExp(`^${parts.join('[^]*')}$`).test(destination);
   });

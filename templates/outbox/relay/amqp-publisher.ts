@@ -81,8 +81,9 @@ export class AmqpPublisher implements Publisher {
   private openConnection(): Promise<Connection> {
     const url = new URL(this.url);
     if (!url.searchParams.has('heartbeat')) url.searchParams.set('heartbeat', String(heartbeatSeconds));
+    // Without `noDelay`, the end of a batch waits until TCP has acknowledged its start.
     // Older versions of amqplib return Bluebird's promises.
-    const opening = Promise.resolve(connect(url.href, { timeout: connectTimeoutMs }));
+    const opening = Promise.resolve(connect(url.href, { timeout: connectTimeoutMs, noDelay: true }));
     const forget = (): void => {
       if (this.connection === opening) this.connection = null;
     };

@@ -44,7 +44,7 @@ export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchPart
   const { breaker, timeoutMs } = parts;
   const { items, unknown, refused, heldBack } = sortOut(rows, parts);
   const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
-  const doubted = await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
+  const doubted = heldBack.length === 0 ? [answers] : await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
   const summary = summarise(doubted.flat());
   return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
 }
