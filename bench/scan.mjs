@@ -1,29 +1,32 @@
 #!/usr/bin/env node
-// Times a scan: cold, with one file changed, and with nothing changed. It works on a copy of the folder.
-//   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold]
-//   --against <build>  a built checkout of another version; times are then ratios to its cold scan in the same run
-//   --cold             only the cold scan
+// Times scans as text and as JSON: cold, after an edit, and with nothing changed. It works on a copy of the folder.
+//   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']
+//   --against <build>  a built checkout of another version, whose cold scan is timed in the same run
+//   --cold             only the cold text scan
+//   --rewrite '<arguments>'  also `rewrite <arguments>` after a scan. The folder needs its outbox table already.
+//                      The copy has no node_modules, so there is no type check.
+// Ratios are to the cold text scan.
 // For a project with a composer.json, it also times a process that only parses the PHP files.
 // ripgrep (`rg`) and ast-grep (`ast-grep`, from @ast-grep/cli) are taken from the PATH, if they are there.
-import { appendFileSync, cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { measure, scan, scanWith, temporary } from './scan/measure.mjs';
 
 function fail(message) {
-  console.error(`${message}\nUsage: node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold]`);
+  console.error(`${message}\nUsage: node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']`);
   process.exit(2);
 }
 
 function readArguments() {
   try {
-    return parseArgs({ allowPositionals: true, options: { against: { type: 'string' }, cold: { type: 'boolean' } } });
+    return parseArgs({ allowPositionals: true, options: { against: { type: 'string' }, cold: { type: 'boolean' }, rewrite: { type: 'string' } } });
   } catch (error) {
     return fail(error.message);
   }
 }
 
-const { values: { against, cold: isColdOnly }, positionals: [given, rounds = '3'] } = readArguments();
+const { values: { against, cold: isColdOnly, rewrite }, positionals: [given, rounds = '3'] } = readArguments();
 if (given === undefined) fail('Name a folder to scan.');
 if (!existsSync(given)) fail(`The folder '${given}' does not exist.`);
 if (!/^[1-9]\d*$/.test(rounds)) fail(`The number of rounds must be a whole number from 1, not '${rounds}'.`);
@@ -33,24 +36,46 @@ const folder = path.join(temporary, path.basename(path.resolve(given)));
 cpSync(given, folder, { recursive: true, filter: (file) => !/[\\/](?:node_modules|\.git)$/.test(file) });
 const run = (command) => measure(command, folder);
 
-/** Fills the cache, and returns the scans that use it. The file that changes is the first one with a finding. */
-function cachedScans() {
-  const [first] = JSON.parse(run([...scan, '--format', 'sarif']).stdout).runs[0].results;
+const json = [...scan, '--format', 'json'];
+const emptyCache = () => rmSync(path.join(temporary, 'outboxify'), { recursive: true, force: true });
+
+/** Returns the commands that follow a cold scan, in their order. The file that changes has the first finding's publish. */
+function laterCommands() {
+  const [first] = JSON.parse(run(json).stdout).findings;
   if (first === undefined) fail(`'${given}' has no finding, so there is no file to change. Use --cold.`);
-  const changing = path.join(folder, decodeURIComponent(first.locations[0].physicalLocation.artifactLocation.uri));
-  console.log(`The file that changes: ${path.relative(folder, changing)}`);
-  const change = (round) => appendFileSync(changing, `\nfunction added${round}(order) {\n  return order.items.map((item) => item.price * ${round});\n}\n`);
+  const { file, line } = first.publish;
+  console.log(`The file that changes: ${file}`);
+  const original = readFileSync(path.join(folder, file), 'utf8');
+  const edited = (name, text) => ({
+    name,
+    command: scan,
+    before: () => writeFileSync(path.join(folder, file), text),
+    after: () => writeFileSync(path.join(folder, file), original),
+  });
+  const beforePublish = (code) => original.split('\n').toSpliced(line - 1, 0, code).join('\n');
+  const [added, log] = file.endsWith('.php')
+    ? ['function added1($order) {\n  return count($order->items);\n}', "error_log('publishing');"]
+    : ['function added1(order) {\n  return order.items.map((item) => item.price);\n}', "console.log('publishing');"];
   return [
-    { name: 'one file changed', command: scan, before: change },
+    { name: 'JSON, cold', command: json, before: emptyCache },
+    { name: 'JSON, nothing changed', command: json },
     { name: 'nothing changed', command: scan },
+    ...(rewrite === undefined ? [] : [{ name: 'one rewrite', command: [...scan.slice(0, -1), 'rewrite', ...rewrite.split(' ')], after: expectDiff }]),
+    edited('a function added', `${original}\n${added}\n`),
+    edited('a log before a publish', beforePublish(log)),
+    edited('a return before a publish', beforePublish('return;')),
   ];
 }
 
-const cold = { name: 'cold', command: [...scan, '--no-cache'] };
+function expectDiff({ stdout }) {
+  if (!/^@@ /m.test(stdout)) fail(`'rewrite ${rewrite}' shows no change. Run it in '${given}' to see why.`);
+}
+
+const cold = { name: 'cold', command: scan, before: emptyCache };
 const scans = [
-  ...(against === undefined ? [] : [{ name: 'other build, cold', command: [...scanWith(against), '--no-cache'] }]),
+  ...(against === undefined ? [] : [{ name: 'other build, cold', command: scanWith(against), before: emptyCache }]),
   cold,
-  ...(isColdOnly ? [] : cachedScans()),
+  ...(isColdOnly ? [] : laterCommands()),
 ];
 const parsing = { name: 'parsing the PHP', command: [process.execPath, path.join(import.meta.dirname, 'scan/parse-php.mjs')] };
 const searches = [
@@ -62,15 +87,16 @@ const searches = [
 // The commands take turns, so that other load on the machine slows all of them alike.
 const results = new Map([...scans, ...searches].map((each) => [each, []]));
 for (let round = 1; round <= Number(rounds); round += 1) {
-  for (const [{ command, before }, runs] of results) {
-    before?.(round);
+  for (const [{ command, before, after }, runs] of results) {
+    before?.();
     runs.push(run(command));
+    after?.(runs.at(-1));
   }
 }
 
 const median = (each, field) => results.get(each).map((result) => result[field]).sort((a, b) => a - b)[Math.floor(Number(rounds) / 2)];
-const withRatio = (each, field) => [median(each, field).toFixed(2), (median(each, field) / median(scans[0], field)).toFixed(2)];
-const printRow = (name, ...cells) => console.log(name.padEnd(18) + cells.map((cell) => String(cell).padStart(9)).join(''));
+const withRatio = (each, field) => [median(each, field).toFixed(2), (median(each, field) / median(cold, field)).toFixed(2)];
+const printRow = (name, ...cells) => console.log(name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join(''));
 printRow('', 'wall s', 'ratio', 'CPU s', 'ratio', 'peak MB');
 for (const each of scans) printRow(each.name, ...withRatio(each, 'seconds'), ...withRatio(each, 'cpu'), median(each, 'megabytes'));
 for (const each of searches) {

@@ -17,7 +17,7 @@ import { symfonyModel } from './models/symfony/index.js';
 import { publishingMethods } from './models/symfony/publishing-methods.js';
 import { describeProject, findGeneratedClasses, readApplications } from './php-project.js';
 import { Program } from './symbols/program.js';
-import { fileReader } from './symbols/read-files.js';
+import { fileReader } from './read-files.js';
 import { functionsReaching } from './symbols/slice.js';
 import { testCodeIn } from '../frontends/php/test-code.js';
 

@@ -1,30 +1,29 @@
 import { basename } from 'node:path';
-import { buildCatalog, generatedExports, pathExports, type Catalog } from '../adapters/catalog.js';
+import { buildCatalog, type Catalog } from '../adapters/catalog.js';
 import { adapters } from '../adapters/registry.js';
 import type { Config } from '../core/config.js';
-import type { FunctionRef } from '../core/finding.js';
+import type { Finding } from '../core/finding.js';
 import { applies } from '../core/heuristic.js';
 import { findOtherLanguages } from '../core/not-read.js';
 import type { Place } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
-import { parseScript } from '../frontends/typescript/parse.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { findStacks } from '../workspace/stacks.js';
 import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js';
 import { analysePhp, isPhpWrapper, type PhpAnalysis } from './analyse-php.js';
 import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
-import { analyseProgram } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
+import { analyseAffected } from './incremental/affected-results.js';
+import { updateAnalysis } from './incremental/update.js';
 import { typescript } from './languages.js';
-import { functionAt, indexCalls } from './lookups.js';
+import { functionAt, implementationsOf, indexCalls, lookupsIn } from './lookups.js';
 import { withDoctrine } from './php-project.js';
+import { scriptAnalyser } from './script-analyser.js';
 import { candidatesAmong } from './symbols/candidates.js';
 import { declaredTypes } from './symbols/declared-types.js';
-import { findMissingModules } from './symbols/missing-modules.js';
-import { Program } from './symbols/program.js';
 import { importedPackages, readReached, unreadImports } from './symbols/reach.js';
-import { fileReader } from './symbols/read-files.js';
+import { fileReader } from './read-files.js';
 
 export interface AnalyseOptions {
   /** Only handlers in these files or folders are reported; the whole project is still read. */
@@ -70,6 +69,7 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
   const hasDoctrine = [...program.importedModules()].some((name) => name.startsWith('Doctrine\\'));
   return {
     ...scripts,
+    afterEdit: undefined,
     result: {
       ...result,
       stats: { ...result.stats, parsed: result.stats.parsed + program.files.size },
@@ -91,17 +91,12 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
   };
 }
 
-function implementationsOf(program: Program, file: string, typeName: string): readonly FunctionRef['className'][] {
-  const symbol = program.lookup(file, typeName);
-  return symbol === null ? [] : program.concreteClasses(symbol).map((ref) => program.classFact(ref).name);
-}
-
 /** Analyses TypeScript and JavaScript. */
 function analyseScripts(project: Workspace, config: Config, options: AnalyseOptions): Analysis {
   const started = performance.now();
   const workspace = readingOnce(project);
   const files = workspace.files();
-  const { frontend, models } = typescript;
+  const { frontend } = typescript;
   const links = frontend.linkModules(workspace);
   const catalog = (sharedCatalog ??= buildCatalog(adapters));
   const disabled = new Set(config.disabledHeuristics);
@@ -124,27 +119,19 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   const declared = declaredTypes(workspace, catalog, reader.read);
   for (const each of declared) facts.set(each.file, each);
   reader.done();
-  const program = new Program(facts, links.resolve, generatedExports(adapters), pathExports(adapters), declared);
   const skipped = [...workspace.skipped(), ...reader.skipped];
-  const { calls, notAnalysed, ...found } = withAnalysisCache(
+  const analyser = scriptAnalyser({ workspace, config, catalog, links, facts, declared, skipped, onProgress });
+  const { program } = analyser;
+  const found = withAnalysisCache(
     workspace,
     { config, scripts: new Set(facts.keys()), skipped: skipped.filter(({ file }) => frontend.isSource(file)) },
-    (read) =>
-      analyseProgram({
-        workspace: read,
-        config,
-        program,
-        catalog,
-        missingModules: findMissingModules(program, { workspace: read, links, catalog }),
-        isJavaScript: true,
-        frontend,
-        models,
-        onProgress,
-        skipped,
-      }),
+    (read) => analyser.run(read, program),
+    (cached, oldTexts) => updateAnalysis(cached, oldTexts, analyser),
   );
+  const { calls, notAnalysed } = found;
   const isWanted = selector(options.paths ?? []);
   const isSelected = ({ file }: Place): boolean => !isBeside(file) && isWanted(file);
+  const isReported = ({ handler, publish }: Finding): boolean => isSelected(handler) || isSelected(publish);
   const besideFiles = [...facts.keys()].filter(isBeside).length;
   return {
     result: {
@@ -154,7 +141,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
         parsed: facts.size,
         milliseconds: Math.round(performance.now() - started),
       },
-      findings: found.findings.filter(({ handler, publish }) => isSelected(handler) || isSelected(publish)),
+      findings: found.findings.filter(isReported),
       safe: found.safe.filter(isSelected),
       subscribers: found.subscribers.filter(isSelected),
       stored: found.stored,
@@ -182,15 +169,20 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
               ).length,
             },
     },
-    facts,
-    calls: () => calls,
-    functionAt: (span) => functionAt(program, span),
-    callsIn: indexCalls(calls),
-    sourceFile: (file) => {
-      const text = facts.has(file) ? project.read(file) : null;
-      return text === null ? null : parseScript(file, text);
+    ...lookupsIn(project, program, calls),
+    afterEdit(edited, editedFiles, onEditProgress) {
+      const next = analyser.withEdit(edited, editedFiles, onEditProgress);
+      const affected =
+        next &&
+        analyseAffected({ found, program }, new Set(editedFiles.filter((file) => next.program.files.has(file))), next);
+      if (next === null || affected === null) return null;
+      const result = {
+        ...this.result,
+        findings: affected.findings.filter(isReported),
+        subscribers: affected.subscribers.filter(isSelected),
+      };
+      return { result, ...lookupsIn(edited, next.program, affected.calls) };
     },
-    implementations: (file, typeName) => implementationsOf(program, file, typeName),
   };
 }
 

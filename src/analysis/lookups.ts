@@ -2,7 +2,10 @@ import type { FunctionRef, ResolvedCall } from '../core/finding.js';
 import { groupBy } from '../core/group.js';
 import { oncePerText } from '../core/memo.js';
 import type { Span } from '../core/place.js';
+import { parseScript } from '../frontends/typescript/parse.js';
 import type { FunctionFact } from '../ir/facts.js';
+import type { Workspace } from '../workspace/workspace.js';
+import type { Analysis } from './analysis.js';
 import { functionRef } from './interpreter/state.js';
 import type { Program } from './symbols/program.js';
 
@@ -25,4 +28,32 @@ export function functionAt(program: Program, { file, start, end }: Span): Functi
     if (fact.start === start && fact.end === end) break;
   }
   return best === null ? null : functionRef({ program }, file, best);
+}
+
+export function implementationsOf(
+  program: Program,
+  file: string,
+  typeName: string,
+): readonly FunctionRef['className'][] {
+  const symbol = program.lookup(file, typeName);
+  return symbol === null ? [] : program.concreteClasses(symbol).map((ref) => program.classFact(ref).name);
+}
+
+/** Returns what an analysis of scripts offers besides its result. */
+export function lookupsIn(
+  workspace: Workspace,
+  program: Program,
+  calls: readonly ResolvedCall[],
+): Omit<Analysis, 'result'> {
+  return {
+    facts: program.files,
+    calls: () => calls,
+    functionAt: (span) => functionAt(program, span),
+    callsIn: indexCalls(calls),
+    sourceFile: (file) => {
+      const text = program.files.has(file) ? workspace.read(file) : null;
+      return text === null ? null : parseScript(file, text);
+    },
+    implementations: (file, typeName) => implementationsOf(program, file, typeName),
+  };
 }

@@ -72,10 +72,10 @@ describe('an error in one rewrite', () => {
 
   it('is its refusal while verifying', async () => {
     const intact = open(new Shop(shopFiles(['Direct'])).folder);
-    const analysis = Object.create(intact.analysis, { facts: { get: fail } }) as Analysis;
-    const finding = analysis.result.findings.find(({ handler }) => handler.name === 'Direct.run') as Finding;
+    const finding = intact.analysis.result.findings.find(({ handler }) => handler.name === 'Direct.run') as Finding;
 
-    const prepared = await prepareRewrite({ ...intact, analysis }, [finding], 'dual-publish');
+    // Only the verification reports progress.
+    const prepared = await prepareRewrite({ ...intact, onProgress: fail }, [finding], 'dual-publish');
 
     expect(prepared).toMatchObject({ changes: [], codemod: 'symfony-explicit', reasons: [{ code: 'internal-error' }] });
   });

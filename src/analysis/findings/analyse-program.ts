@@ -11,6 +11,7 @@ import { outboxFolders } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
+import type { Dependencies } from '../interpreter/dependencies.js';
 import { toSkippedFile } from '../interpreter/internal-errors.js';
 import { combineModels, type Model } from '../interpreter/model.js';
 import type { InterpreterState, Project } from '../interpreter/state.js';
@@ -42,6 +43,7 @@ export interface ProgramAnalysis extends Pick<
   readonly calls: readonly ResolvedCall[];
   /** Code that nests too deeply, and functions in which the analysis failed. */
   readonly notAnalysed: readonly SkippedFile[];
+  readonly dependencies: Dependencies;
 }
 
 /** Interprets a project from every entry, and derives its findings, safe publishes and subscribers. */
@@ -53,6 +55,7 @@ export function analyseProgram({
   missingModules,
   isJavaScript,
   slice,
+  part,
   skipped,
   frontend,
   models,
@@ -67,6 +70,7 @@ export function analyseProgram({
   readonly catalog: Catalog;
   readonly isJavaScript: boolean;
   readonly slice?: Project['slice'];
+  readonly part?: Project['part'];
   readonly missingModules: Project['missingModules'];
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
@@ -91,6 +95,7 @@ export function analyseProgram({
     missingModules,
     isJavaScript,
     slice,
+    part,
   });
   const groups = findingGroups(isAboutWriteIn(program));
   const entries = runEntries(state, groups, onProgress);
@@ -137,6 +142,7 @@ export function analyseProgram({
       return deliveries === undefined ? call : { ...call, deliveries };
     }),
     notAnalysed: [...[...state.tooDeep].map(tooDeep), ...[...state.failures.values()].map(toSkippedFile)],
+    dependencies: state.dependencies.finish(),
   };
 }
 

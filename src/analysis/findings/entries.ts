@@ -14,6 +14,7 @@ import { closureOf, handOver } from '../interpreter/closures.js';
 import { instanceOf } from '../interpreter/instances.js';
 import { fieldValue, methodOf } from '../interpreter/members.js';
 import { moduleFrame } from '../interpreter/modules.js';
+import { isInPart } from '../interpreter/partial.js';
 import { classesWith } from '../interpreter/prototypes.js';
 import { registersRoutes } from '../interpreter/registrations.js';
 import { functionRef, homeOf, type InterpreterState, type Summary } from '../interpreter/state.js';
@@ -48,6 +49,7 @@ import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { begunElsewhere } from './open-transactions.js';
 import { privateEmitters } from './private-emitters.js';
 import { markerOf, publishesUnreached } from './reached.js';
+import { notingRegistrations } from './registrations.js';
 import { findStarts, findStartUpRule } from './start-up.js';
 
 interface Candidate {
@@ -226,25 +228,26 @@ function runFunctions(
   /** Functions that do nothing to speak of, all that they call included. */
   const idle = new Set<string>();
   const all = { ran, idle };
-  const countModule = phaseCounter(onProgress, 'modules', () => state.program.files.size);
-  const countFile = phaseCounter(onProgress, 'functions', () => state.program.files.size);
+  const files = [...state.program.files.values()].filter(({ file }) => state.part?.entries.has(file) !== false);
+  const countModule = phaseCounter(onProgress, 'modules', () => files.length);
+  const countFile = phaseCounter(onProgress, 'functions', () => files.length);
   const countCallback = phaseCounter(onProgress, 'callbacks', () => state.handedOver.size);
-  const modules = [...state.program.files.values()].flatMap((facts) => {
+  const modules = files.flatMap((facts) => {
     countModule(facts.file);
-    return guarded(state, facts.file, () => runModule(state, facts), []);
+    return guarded(state, facts.file, () => notingRegistrations(state, () => runModule(state, facts)), []);
   });
   runPlugIns(state);
   // What the handlers of requests are given is known before they are run.
-  for (const facts of state.isJavaScript ? state.program.files.values() : [])
+  for (const facts of state.isJavaScript ? files : [])
     for (const value of valuesIn(state, facts))
       if (registersRoutes(state.program.functionFact(value.file, value.id))) candidateOf(state, value);
-  for (const facts of state.program.files.values()) {
+  for (const facts of files) {
     countFile(facts.file);
     for (const value of valuesIn(state, facts)) addCandidate(state, value, all);
   }
   for (const { value } of busState(state).subscribers.values()) addCandidate(state, value, all);
   for (const { value } of ormHooks(state).values()) if (value.scope !== null) addCandidate(state, value, all);
-  for (const facts of state.program.files.values()) handOver(state, wrappedIn(state, facts));
+  for (const facts of files) handOver(state, wrappedIn(state, facts));
   // Running one may hand over more.
   for (const value of state.handedOver.values()) {
     countCallback(value.file);
@@ -349,6 +352,8 @@ const MOST_CUT = 10;
 
 /** The code at the top of a module, when it does anything. Tasks that it starts and does not wait for run side by side: each is one for itself. */
 function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
+  // `guarded` ends the run.
+  state.dependencies.start(facts.file, null);
   const frame = moduleFrame(state, facts.file);
   const before = state.cuts;
   noteDecoratorHooks(state, facts);
@@ -357,6 +362,7 @@ function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
     if (!startsTask(step)) runSteps(state, frame, [step]);
     else tasks.push(collect(frame, () => runSteps(state, frame, [step])));
   }
+  if (state.cuts > before) state.dependencies.markLastEntry('cut');
   handOver(state, [...frame.scope.names.values()]);
   return [frame.nodes, ...tasks]
     .filter((nodes) => kindsIn(nodes) !== NO_KINDS)
@@ -408,25 +414,18 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
   const isOpen = given.self.kind === 'unknown' || given.self.kind === 'object';
   const value = isOpen ? { ...given, self: state.owners.get(functionKey(given.file, given.id)) ?? given.self } : given;
   const fact = state.program.functionFact(value.file, value.id);
+  if (!isInPart(state, value.file, fact)) return null;
   const home = homeOf(state, value.file, fact);
   const before = state.cuts;
-  const summary = guarded(
-    state,
-    value.file,
-    () =>
-      summarizeFunction(state, {
-        value,
-        args:
-          ormHooks(state).get(functionKey(value.file, value.id))?.value.preset ??
-          givenByName(state, value.file, fact) ??
-          state.handlers.get(functionKey(value.file, value.id)) ??
-          [],
-        home,
-        isEntry: true,
-      }),
-    null,
-  );
+  const key = functionKey(value.file, value.id);
+  const run = (): Summary => {
+    const args =
+      ormHooks(state).get(key)?.value.preset ?? givenByName(state, value.file, fact) ?? state.handlers.get(key) ?? [];
+    return summarizeFunction(state, { value, args, home, isEntry: true });
+  };
+  const summary = guarded(state, value.file, () => notingRegistrations(state, run), null);
   if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.inVain += 1;
+  if (state.cuts > before) state.dependencies.markLastEntry('cut');
   if (summary !== null) handOver(state, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }

@@ -61,6 +61,7 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
   state.ofClosures.clear();
   state.kept.values = NOTHING_KEPT;
   nextEntry(state.lists);
+  const { current } = state.dependencies;
   try {
     return work();
   } catch (error) {
@@ -71,5 +72,7 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
     state.nested.clear();
     state.depth = 0;
     return fallback;
+  } finally {
+    state.dependencies.current = current;
   }
 }

@@ -20,6 +20,7 @@ const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>
  * or a member of this name on anything: `.mergeObjectContext`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
+  state.dependencies.sought.add(name.slice(name.lastIndexOf('.') + 1).replace(/\(.*/, ''));
   let names = staticCalls.get(state.program);
   if (names === undefined) {
     names = staticCallsOf(state);

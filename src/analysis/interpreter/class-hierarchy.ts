@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { ClassFact, Expression } from '../../ir/facts.js';
 import { alternatives, UNKNOWN, type ExternalValue, type Value } from '../domain/values.js';
 import type { ClassRef, Program, Symbol } from '../symbols/program.js';
@@ -27,13 +28,13 @@ interface Heritage {
   readonly made: { readonly heir: ClassRef; readonly base: Expression } | null;
 }
 
-const known = new WeakMap<ClassFact, Heritage>();
+const knownIn = oncePerObject<Program, Map<ClassFact, Heritage>>(() => new Map());
 
 /** The class and its bases in the project, nearest first, and what the last of them extends. Where a mixin is given a class, that is above it. */
 function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
   const fact = program.classFact(ref);
-  let heritage = known.get(fact);
-  if (heritage === undefined) known.set(fact, (heritage = findHeritage(program, ref)));
+  let heritage = knownIn(program).get(fact);
+  if (heritage === undefined) knownIn(program).set(fact, (heritage = findHeritage(program, ref)));
   return heritage;
 }
 

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { DecoratorFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { alternatives, externalOf, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -16,14 +17,14 @@ interface Part {
   readonly args: readonly Value[];
 }
 
-const known = new WeakMap<DecoratorFact, Value>();
+const knownIn = oncePerObject<InterpreterState, Map<DecoratorFact, Value>>(() => new Map());
 
 /** What a decorator of the project is, or what its call gives: a function that is called with what it decorates, or what a package has made of its arguments. */
 export function composedOf(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
-  let value = known.get(decorator);
+  let value = knownIn(state).get(decorator);
   if (value === undefined) {
-    known.set(decorator, UNKNOWN); // a cycle ends here
-    known.set(decorator, (value = find(state, file, decorator)));
+    knownIn(state).set(decorator, UNKNOWN); // a cycle ends here
+    knownIn(state).set(decorator, (value = find(state, file, decorator)));
   }
   return value;
 }
@@ -79,14 +80,14 @@ function parts(state: InterpreterState, value: Value): readonly Part[] {
   });
 }
 
-const applied = new WeakMap<FunctionFact, readonly Part[]>();
+const appliedIn = oncePerObject<InterpreterState, Map<FunctionFact, readonly Part[]>>(() => new Map());
 
 /** What a decorator of the project puts on what it is called with: `(target, key, descriptor) => UseInterceptors(Audit)(target, key, descriptor)`. */
 function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readonly Part[] {
   const fact = state.program.functionFact(file, id);
-  const found = applied.get(fact);
+  const found = appliedIn(state).get(fact);
   if (found !== undefined) return found;
-  applied.set(fact, []); // a cycle ends here
+  appliedIn(state).set(fact, []); // a cycle ends here
   const target = fact.parameters[0]?.binding;
   const callees: Expression[] = [];
   if (target?.kind === 'name')
@@ -94,6 +95,6 @@ function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readon
       if (e.kind === 'call' && e.args[0]?.kind === 'name' && e.args[0].name === target.name) callees.push(e.callee);
     });
   const result = callees.flatMap((callee) => parts(state, valueAt(state, file, fact, callee)));
-  applied.set(fact, result);
+  appliedIn(state).set(fact, result);
   return result;
 }

@@ -81,6 +81,7 @@ function findInGroup(state: InterpreterState, groups: Groups, { callee }: CallFa
   if (!groups.members.has(group)) {
     const members = new Map<string, FunctionValue | null>();
     groups.members.set(group, members); // a cycle ends here
+    state.dependencies.sought.add(`${gathered.property}:`);
     const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) =>
       given.properties.flatMap(({ name, value }) =>
         name === gathered.property ? functionsOf(state, file, value) : [],
@@ -108,7 +109,11 @@ function nameOf(e: Expression): string | null {
   return e.kind === 'name' || e.kind === 'member' ? e.name : null;
 }
 
-function isMerge({ program, catalog }: InterpreterState, file: string, { callee }: CallFact): boolean {
+export function isMerge(
+  { program, catalog }: Pick<InterpreterState, 'program' | 'catalog'>,
+  file: string,
+  { callee }: CallFact,
+): boolean {
   const name = dotted(callee);
   const symbol = name === null ? null : program.lookup(file, name);
   return (

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { DecoratorFact, Expression } from '../../ir/facts.js';
 import { isUnread } from '../../ir/modules.js';
 import { dotted, expressionsOf, partsOf } from '../../ir/visit.js';
@@ -13,7 +14,7 @@ interface Keys {
   readonly parts: { readonly start: string; readonly end: string }[];
 }
 
-const known = new WeakMap<DecoratorFact, Keys | null>();
+const knownIn = oncePerObject<Program, Map<DecoratorFact, Keys | null>>(() => new Map());
 
 /**
  * Whether a decorator may put something under a key on what it stands on: it is given the key, or the code of the project that makes it names
@@ -24,8 +25,8 @@ export function mayPut(
   { file, decorator }: { readonly file: string; readonly decorator: DecoratorFact },
   key: string,
 ): boolean {
-  let keys = known.get(decorator);
-  if (keys === undefined) known.set(decorator, (keys = find(program, file, decorator)));
+  let keys = knownIn(program).get(decorator);
+  if (keys === undefined) knownIn(program).set(decorator, (keys = find(program, file, decorator)));
   return (
     keys === null ||
     keys.whole.has(key) ||
@@ -33,20 +34,42 @@ export function mayPut(
   );
 }
 
-/** Null: it may be any. */
-function find(program: Program, file: string, { name, args, start, end }: DecoratorFact): Keys | null {
+/** Returns the code that the project's own decorators lead to. */
+export function decoratorCode(program: Program): readonly Placed[] {
+  const found = new Map<Expression, Placed>();
+  const addBehind = (place: Placed): void => {
+    for (const next of placesIn(program, place)) found.set(next.expression, next);
+  };
+  for (const { file, classes, functions } of program.files.values()) {
+    const owners = [
+      ...classes.flatMap((cls) => [cls, ...cls.fields]),
+      ...functions.flatMap((fact) => [fact, ...fact.parameters]),
+    ];
+    const byName = new Map(owners.flatMap(({ decorators }) => decorators).map((each) => [each.name, each]));
+    for (const decorator of byName.values()) addBehind({ file, expression: calleeOf(decorator) });
+  }
+  // A map goes on over what is added to it.
+  for (const place of found.values()) addBehind(place);
+  return [...found.values()];
+}
+
+function calleeOf({ name, start, end }: DecoratorFact): Expression {
   const [head = '', ...rest] = name.split('.');
-  const callee = rest.reduce<Expression>((object, member) => ({ kind: 'member', object, name: member, start, end }), {
+  return rest.reduce<Expression>((object, member) => ({ kind: 'member', object, name: member, start, end }), {
     kind: 'name',
     name: head,
     start,
     end,
   });
-  const symbol = program.lookup(file, head);
+}
+
+/** Null: it may be any. */
+function find(program: Program, file: string, decorator: DecoratorFact): Keys | null {
+  const symbol = program.lookup(file, decorator.name.split('.')[0] ?? '');
   if (symbol === null || (symbol.kind === 'external' && isUnread(symbol.module))) return null;
   const keys: Keys = { whole: new Set(), parts: [] };
   const seen = new Set<Expression>();
-  const pending: Placed[] = [callee, ...args].map((expression) => ({ file, expression }));
+  const pending: Placed[] = [calleeOf(decorator), ...decorator.args].map((expression) => ({ file, expression }));
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (seen.has(next.expression)) continue;
     if (seen.size === MOST_PLACES) return null;

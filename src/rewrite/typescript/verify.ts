@@ -1,5 +1,6 @@
 import { lostCalls } from '../../editing/lost-calls.js';
-import { analyse } from '../../analysis/analyse.js';
+import { analyseState } from '../../analysis/recent.js';
+import type { Analysis } from '../../analysis/analysis.js';
 import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
 import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
@@ -30,9 +31,23 @@ export function prove(input: ProofInput): Proof {
       `By its type, a message has a field that the event sets itself (${types.reserved.slice(0, 3).join('; ')}). Rename that field, or write down the fields that subscribers need.`,
     );
   if (types !== null && types.errors.length > 0) return failed('type-errors', typeErrors(types.errors));
-  const analysis = analyse(changed(input.workspace, input.changes), input.config, { onProgress });
-  const scans = { before: input.before, after: analysis };
-  const difference = compareRewrite(scans, input.promised, 'stay') ?? findUnjoinedCall(scans, input.promised);
+  const { before, promised } = input;
+  const edited = changed(input.workspace, input.changes);
+  const compare = (after: Analysis): string | null =>
+    compareRewrite({ before, after }, promised, 'stay') ?? findUnjoinedCall({ before, after }, promised);
+  // Outbox-only promises that a finding is gone, which a part could also show by seeing too little.
+  const isFinal = promised.kind === 'handler' && promised.stage === 'outbox-only';
+  const part = isFinal
+    ? null
+    : before.afterEdit?.(
+        edited,
+        input.changes.map(({ file }) => file),
+        onProgress,
+      );
+  // Only the whole analysis refuses a rewrite.
+  const analysis =
+    part != null && compare(part) === null ? part : analyseState('proposed', edited, input.config, onProgress);
+  const difference = compare(analysis);
   if (difference !== null) return { ...failed('scan-differs', difference), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
 }

@@ -1,8 +1,8 @@
 import { getOrMake } from '../../../core/memo.js';
 import type { WriteEffect } from '../../domain/effects.js';
 import type { Occurrence } from '../../domain/occurrences.js';
+import type { InterpreterState } from '../../interpreter/state.js';
 import { isOnlyDeclared } from '../../interpreter/transaction-handles.js';
-import type { Program } from '../../symbols/program.js';
 import type { Hook } from './hooks.js';
 import { implicitlyTransactional } from './implicit-transactions.js';
 
@@ -42,8 +42,9 @@ function namesTransaction(write: WriteEffect): boolean {
  * Whether a hook runs inside a transaction. If its writes differ, both kinds of finding are true and one is chosen: inside if the
  * ORM usually opens a transaction and some write has one, otherwise as most writes are.
  */
-export function runsInTransaction(program: Program, seen: SeenWrites, hook: Hook): boolean {
-  const implicit = implicitlyTransactional(program, hook.matcher);
+export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hook: Hook): boolean {
+  state.dependencies.readsAllWrites = true;
+  const implicit = implicitlyTransactional(state, hook.matcher);
   const isUsuallyInside = implicit.includes(hook.matcher.firedBy?.[0] ?? '');
   const writes = firingWrites([...seen.values()], hook, isUsuallyInside);
   const inside = writes.filter(

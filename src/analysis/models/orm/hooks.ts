@@ -56,7 +56,7 @@ export function withHookedWrite(
   // One that sees to it that its event waits for the commit has asked whether there is a transaction.
   const isInside =
     matcher.isInside === 'as-written'
-      ? runsInTransaction(state.program, seen, hook) && !nodes.some(isDeferred)
+      ? runsInTransaction(state, seen, hook) && !nodes.some(isDeferred)
       : matcher.isInside;
   const transaction = transactionAt(
     state,

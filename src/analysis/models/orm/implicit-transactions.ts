@@ -3,6 +3,7 @@ import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Expression } from '../../../ir/facts.js';
 import { visitFile } from '../../../ir/visit.js';
 import type { Call } from '../../interpreter/calls.js';
+import type { InterpreterState } from '../../interpreter/state.js';
 import type { Program } from '../../symbols/program.js';
 
 /** Whether a call turns the implicit transaction on or off; undefined if it does not say. */
@@ -15,9 +16,13 @@ export function implicitTransactionOf({ implicitTransactionBy: by }: WriteMatche
 }
 
 /** The operations for which the ORM opens a transaction around a hook, in this project's configuration. */
-export function implicitlyTransactional(program: Program, { implicitTransaction }: HookEvent): readonly string[] {
+export function implicitlyTransactional(
+  { program, dependencies }: InterpreterState,
+  { implicitTransaction }: HookEvent,
+): readonly string[] {
   if (implicitTransaction?.unless === undefined) return implicitTransaction?.of ?? [];
   const { option, drivers } = implicitTransaction.unless;
+  dependencies.sought.add(`${option}:`);
   const isOn = settingsOf(program)(option) ?? !drivers.some((driver) => program.importedModules().has(driver));
   return isOn ? implicitTransaction.of : [];
 }

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import { getOrMake } from '../../core/memo.js';
-import type { SkippedFile } from '../../core/report.js';
-import { startParsing, workersFor, type Language, type ParsePool } from '../../frontends/parse-pool.js';
-import type { FileFacts } from '../../ir/facts.js';
-import type { Frontend, Reading } from '../../ir/frontend.js';
-import { fromJson, toJson } from '../../ir/readings.js';
-import { FEWEST_FILES, type Cache } from '../../workspace/cache.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { getOrMake } from '../core/memo.js';
+import type { SkippedFile } from '../core/report.js';
+import { startParsing, workersFor, type Language, type ParsePool } from '../frontends/parse-pool.js';
+import type { FileFacts } from '../ir/facts.js';
+import type { Frontend, Reading } from '../ir/frontend.js';
+import { fromJson, toJson } from '../ir/readings.js';
+import { FEWEST_FILES, type Cache } from '../workspace/cache.js';
+import type { Workspace } from '../workspace/workspace.js';
 
 export interface FileReader {
   /** Announces files that will be read in this order, so that other threads can parse some of them. */

@@ -1,0 +1,51 @@
+import { getOrMake } from '../../core/memo.js';
+import { ENTRY, type Dependencies, type Unit } from '../interpreter/dependencies.js';
+import type { Part } from '../interpreter/partial.js';
+
+/** Beyond this share of all runs, one whole analysis is quicker. A small part is always tried. */
+const LARGEST_SHARE = 0.3;
+const SMALL_PART = 500;
+
+/**
+ * Returns the entries that have read a changed unit, with all functions of `files` and the entries that register
+ * listeners. Null: they are too many, or one of them ran out of steps, so that its result depends on the entries before it.
+ */
+export function findAffectedEntries(
+  { units, runs, edges, closures, registrars, cut }: Dependencies,
+  files: ReadonlySet<string>,
+  isChanged: (unit: Unit) => boolean,
+): Part['entries'] | null {
+  const [callers, callees] = [new Map<number, number[]>(), new Map<number, number[]>()];
+  for (let at = 0; at < edges.length; at += 2) {
+    const [caller, callee] = [edges[at] as number, edges[at + 1] as number];
+    getOrMake(callees, caller, () => []).push(callee);
+    if (caller !== ENTRY) getOrMake(callers, callee, () => []).push(caller);
+  }
+  const unitOf = (run: number): Unit => units[runs[run] as number] as Unit;
+  const runsOf = new Map<Unit, number[]>();
+  runs.forEach((_, run) => getOrMake(runsOf, unitOf(run), () => []).push(run));
+  const isClosure = new Set(closures);
+  const readers = reachable(
+    units.filter(isChanged).flatMap((unit) => runsOf.get(unit) ?? []),
+    (run) =>
+      isClosure.has(run) ? [...(callers.get(run) ?? []), ...(runsOf.get(unitOf(run)) ?? [])] : callers.get(run),
+  );
+  if (cut.some((run) => readers.has(run))) return null;
+  const affected = (callees.get(ENTRY) ?? []).filter((run) => readers.has(run) || files.has(unitOf(run).file));
+  const needed = readers.size === 0 ? affected : [...affected, ...registrars];
+  if (reachable(needed, (run) => callees.get(run)).size > Math.max(SMALL_PART, runs.length * LARGEST_SHARE))
+    return null;
+  const starts = new Map<string, Set<Unit['start']>>();
+  for (const { file, start } of needed.map(unitOf)) getOrMake(starts, file, () => new Set<Unit['start']>()).add(start);
+  return new Map<string, ReadonlySet<Unit['start']> | 'all'>([
+    ...starts,
+    ...[...files].map((file) => [file, 'all'] as const),
+  ]);
+}
+
+function reachable(from: readonly number[], next: (run: number) => readonly number[] | undefined): ReadonlySet<number> {
+  const found = new Set(from);
+  // A set goes on over what is added to it.
+  for (const run of found) for (const other of next(run) ?? []) found.add(other);
+  return found;
+}

@@ -1,0 +1,80 @@
+import type { Finding, Subscriber } from '../../core/finding.js';
+import type { ProgramAnalysis } from '../findings/analyse-program.js';
+import type { Unit } from '../interpreter/dependencies.js';
+import { spanKey } from '../symbols/keys.js';
+import type { Program } from '../symbols/program.js';
+import { findAffectedEntries } from './affected-entries.js';
+import { withoutPositions } from './outline.js';
+import type { Analyser } from './update.js';
+
+export type AffectedResults = Pick<ProgramAnalysis, 'findings' | 'subscribers' | 'calls'>;
+
+/**
+ * Returns the findings and subscribers after an edit of `files`, by running only the entries that read them. Null: the
+ * edit may reach further, or those entries disagree with the whole analysis about code outside the files.
+ */
+export function analyseAffected(
+  before: { readonly found: ProgramAnalysis; readonly program: Program },
+  files: ReadonlySet<string>,
+  { workspace, program, run }: Pick<Analyser, 'workspace' | 'program' | 'run'>,
+): AffectedResults | null {
+  const { dependencies, findings, subscribers, calls } = before.found;
+  if (dependencies.readsAllWrites) return null;
+  if (dependencies.inspected.some((unit) => files.has((dependencies.units[unit] as Unit).file))) return null;
+  for (const file of files) {
+    const now = new Set(sharedValuesOf(program, file));
+    if (!sharedValuesOf(before.program, file).every((value) => now.has(value))) return null;
+  }
+  const entries = findAffectedEntries(dependencies, files, ({ file }) => files.has(file));
+  if (entries === null) return null;
+  const part = run(workspace, program, { entries });
+  if (part.notAnalysed.length > 0) return null;
+
+  const isAffected = ({ handler, publish, writes }: Finding): boolean =>
+    [handler, ...[publish, ...writes].flatMap((effect) => [effect, ...effect.path])].some(({ file }) =>
+      files.has(file),
+    );
+  const others = findings.filter((finding) => !isAffected(finding));
+  const followed = new Set(part.calls.map(({ span }) => spanKey(span)));
+  const reached = others.filter(({ publish }) =>
+    [publish, ...publish.path].every(({ span }) => followed.has(spanKey(span))),
+  );
+  const otherSubscribers = subscribers.filter(({ file }) => !files.has(file));
+  const agrees =
+    isSubset(reached, part.findings, findingKey) &&
+    isSubset(
+      part.findings.filter((finding) => !isAffected(finding)),
+      others,
+      findingKey,
+    ) &&
+    isSubset(
+      part.subscribers.filter(({ file }) => !files.has(file)),
+      otherSubscribers,
+      subscriberKey,
+    );
+  if (!agrees) return null;
+  return {
+    findings: [...others, ...part.findings.filter(isAffected)],
+    subscribers: [...otherSubscribers, ...part.subscribers.filter(({ file }) => files.has(file))],
+    calls: [...calls.filter(({ span }) => !files.has(span.file) && !followed.has(spanKey(span))), ...part.calls],
+  };
+}
+
+/** An entry may use a module's variables and a class's fields without running any function of their file. */
+function sharedValuesOf({ files }: Program, file: string): readonly string[] {
+  const { top = [], classes = [] } = files.get(file) ?? {};
+  return [...top, ...classes.flatMap(({ fields }) => fields)].map((each) => withoutPositions(each));
+}
+
+function isSubset<T>(some: readonly T[], all: readonly T[], keyOf: (item: T) => string): boolean {
+  const keys = new Set(all.map(keyOf));
+  return some.every((item) => keys.has(keyOf(item)));
+}
+
+function findingKey({ id, kind, stage }: Finding): string {
+  return `${id} ${kind} ${stage}`;
+}
+
+function subscriberKey({ span, destination, inbox }: Subscriber): string {
+  return `${spanKey(span)} ${destination ?? ''} ${inbox}`;
+}
