@@ -27,6 +27,6 @@ setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 40}`);
 // A command runs for too short a time to repay eager optimization. V8 renames these flags, and prints an error for
 // one that it does not know, so each is set only on the versions that have it.
 if (major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
-if (checksTypes && major === 20) setFlagsFromString('--interrupt-budget=400000');
+if (major === 20) setFlagsFromString('--interrupt-budget=400000');
 const { main } = await import(entry);
 await main(process.argv);

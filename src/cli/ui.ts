@@ -36,7 +36,7 @@ let hasProgress = false;
 export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   const { env, stdout, stderr } = process;
   const usesColor = color !== false && wantsColor(env, stdout.isTTY);
-  const showsProgress = !quiet && stdout.isTTY && stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];
+  const showsProgress = !quiet && stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];
   const hasLinks = stdout.isTTY && knowsLinks(env);
   /** Names and code in a report come from files that anyone may have written. */
   const harmless = (text: string): string =>

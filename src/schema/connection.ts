@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import knex from 'knex';
+import type knex from 'knex';
 import type { TablesConfig } from '../core/config.js';
 import { ToolError, UsageError } from '../core/errors.js';
 import { mysqlAddress, withUsualScheme } from './driver-address.js';
@@ -47,7 +47,9 @@ export async function withConnection<T>(
   const target = parseUrl(url);
   if (target.family === 'sqlite') return withSqlite(target.file, use, options);
   const { address, family } = target;
-  const database = knex({
+  // Loaded here, since most commands need no database.
+  const { default: connect } = await import('knex');
+  const database = connect({
     ...(family === 'postgresql'
       ? {
           client: 'pg',

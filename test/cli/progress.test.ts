@@ -69,3 +69,11 @@ test('every other command that analyses or plans shows progress, and erases it',
     expect.soft(stderr.split(ERASE).at(-1), command).not.toContain(line);
   }
 });
+
+test('a JSON scan into a file shows the progress of its planning', async () => {
+  pretendSlowTerminal();
+  process.stdout.isTTY = false;
+  const { stdout, stderr } = await outboxify(['scan', '--format', 'json'], { cwd });
+  expect(stderr).toContain('Planning rewrites 2 of 2');
+  expect(JSON.parse(stdout)).toHaveProperty('findings.length', 2);
+});
