@@ -39,11 +39,12 @@ const run = (command) => measure(command, folder);
 const json = [...scan, '--format', 'json'];
 const emptyCache = () => rmSync(path.join(temporary, 'outboxify'), { recursive: true, force: true });
 
-/** Returns the commands that follow a cold scan, in their order. The file that changes has the first finding's publish. */
+/** Returns the commands that follow a cold scan, in their order. The file that changes is the first one with a finding. */
 function laterCommands() {
-  const [first] = JSON.parse(run(json).stdout).findings;
+  const [first] = JSON.parse(run([...scan, '--format', 'sarif']).stdout).runs[0].results;
   if (first === undefined) fail(`'${given}' has no finding, so there is no file to change. Use --cold.`);
-  const { file, line } = first.publish;
+  const { artifactLocation, region } = first.locations[0].physicalLocation;
+  const [file, line] = [decodeURIComponent(artifactLocation.uri), region.startLine];
   console.log(`The file that changes: ${file}`);
   const original = readFileSync(path.join(folder, file), 'utf8');
   const edited = (name, text) => ({
