@@ -30,6 +30,11 @@ export interface AnalyseOptions {
   readonly paths?: readonly string[];
   /** Called as the analysis advances. */
   readonly onProgress?: OnProgress;
+  /**
+   * After a small edit, runs only the affected entries. They can miss what others have set up, so only `scan` asks for it.
+   * @internal
+   */
+  readonly isIncremental?: boolean;
 }
 
 /** The catalog is read-only, so every analysis of a process uses the same one. */
@@ -126,7 +131,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
     workspace,
     { config, scripts: new Set(facts.keys()), skipped: skipped.filter(({ file }) => frontend.isSource(file)) },
     (read) => analyser.run(read, program),
-    (cached, oldTexts) => updateAnalysis(cached, oldTexts, analyser),
+    (cached, oldTexts) => (options.isIncremental === true ? updateAnalysis(cached, oldTexts, analyser) : null),
   );
   const { calls, notAnalysed } = found;
   const isWanted = selector(options.paths ?? []);

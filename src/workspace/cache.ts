@@ -95,7 +95,8 @@ function write(file: string, entries: ReadonlyMap<string, Buffer>): void {
 
 /** One by one: joined, they would be in memory twice. */
 function writeParts(file: string, parts: readonly Buffer[]): void {
-  const descriptor = openSync(file, 'w');
+  // It holds source code, and may lie outside the project.
+  const descriptor = openSync(file, 'w', 0o600);
   try {
     for (const part of parts) writeFileSync(descriptor, part);
   } finally {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { runCommandLine as main } from '../../src/cli/main.js';
+import type { RewriteVerdict } from '../../src/report/json.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, subscriberSource } from './project.js';
@@ -102,4 +103,36 @@ test('turning off the heuristic that a safe publish names takes effect despite t
   const { report } = await scan(root, 'src/seed.ts');
   expect(report).toContain('Seeder.place');
   expect(report).not.toContain('seed-file');
+});
+
+test('the verdicts are cached until a file or an answer changes', async () => {
+  const source = (orderProject[service] ?? '').replace(
+    'save(order);',
+    "save(order);\n    await fetch('https://billing.example/orders', { method: 'POST' });",
+  );
+  const cwd = cachedProject({ [service]: source });
+  const verdict = async (...args: string[]) => {
+    vi.mocked(analyse).mockClear();
+    const { stdout } = await outboxify(['scan', '--format', 'json', ...args], { cwd, main });
+    const { findings } = JSON.parse(stdout) as { findings: [{ rewrite: RewriteVerdict }] };
+    return { ...findings[0].rewrite, isAnalysed: vi.mocked(analyse).mock.calls.length > 0 };
+  };
+  const first = await verdict();
+  expect(first).toMatchObject({ possible: false, isAnalysed: true });
+  expect(await verdict()).toEqual({ ...first, isAnalysed: false });
+
+  mkdirSync(path.join(cwd, '.outboxify/answers'), { recursive: true });
+  for (const [at, { id, choices }] of (first.questions ?? []).entries())
+    writeFileSync(path.join(cwd, `.outboxify/answers/${at}.json`), JSON.stringify({ id, value: choices[0]?.value }));
+  expect(await verdict()).toMatchObject({ possible: true, reasons: [{ code: 'no-outbox' }] });
+
+  // Only planning reads the compiler's target.
+  const setTarget = (target: string) =>
+    writeFileSync(path.join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions: { target } }));
+  setTarget('ES2022');
+  const modern = await verdict();
+  setTarget('ES5');
+  const old = await verdict();
+  expect(old).not.toEqual(modern);
+  expect(old).toEqual(await verdict('--no-cache'));
 });

@@ -90,8 +90,7 @@ test('a second scan parses nothing, runs nothing, and says the same', () => {
 test('a file that has changed is the only one that is parsed, and what it says now counts', () => {
   const texts = { ...files, [changed]: (files[changed] as string).replaceAll('order.placed', 'order.taken') };
   const second = scan(texts, cache);
-  // Its two versions are compared.
-  expect(second.parsed).toBe(2);
+  expect(second.parsed).toBe(1);
   expect(second.said).toEqual(scan(texts).said);
   expect(second.said).not.toEqual(first.said);
 });

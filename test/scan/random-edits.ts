@@ -32,7 +32,7 @@ export function fixtures(): string[] {
 
 /** A small project is not cached. */
 export function padded(files: Files, count = 50): Files {
-  return { ...files, ...Object.fromEntries(Array.from({ length: count }, (_, at) => [`padding/file-${at}.js`, ''])) };
+  return { ...files, ...Object.fromEntries(Array.from({ length: count }, (_, at) => [`padding/file-${at}.ts`, ''])) };
 }
 
 /** Scans a project. `edited` scans another version from that cache, and says whether the whole analysis was repeated. */
@@ -48,7 +48,7 @@ export function scanned(files: Files) {
       },
     };
     const caches = { analysis, facts: { get: () => null, replace: () => undefined } };
-    const { result, calls } = analyse({ ...memoryWorkspace(version), caches }, defaultConfig);
+    const { result, calls } = analyse({ ...memoryWorkspace(version), caches }, defaultConfig, { isIncremental: true });
     return {
       isWhole,
       said: { ...result, stats: null, calls: [...calls()].map((call) => JSON.stringify(call)).sort() },

@@ -49,7 +49,7 @@ import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { begunElsewhere } from './open-transactions.js';
 import { privateEmitters } from './private-emitters.js';
 import { markerOf, publishesUnreached } from './reached.js';
-import { notingRegistrations } from './registrations.js';
+import { isRegistered, notingRegistrations } from './registrations.js';
 import { findStarts, findStartUpRule } from './start-up.js';
 
 interface Candidate {
@@ -426,6 +426,7 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
   const summary = guarded(state, value.file, () => notingRegistrations(state, run), null);
   if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.inVain += 1;
   if (state.cuts > before) state.dependencies.markLastEntry('cut');
+  if (isRegistered(state, value)) state.dependencies.markLastEntry('registered');
   if (summary !== null) handOver(state, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }

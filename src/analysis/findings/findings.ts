@@ -104,13 +104,7 @@ export function findingGroups(isAboutWrite: IsAboutWrite): FindingGroups {
         ({ effects }) => same([...effects], ({ destination }) => destination),
       )
         .map((group) => toFinding(group, source, ordinals))
-        .sort(
-          (x, y) =>
-            compare(x.handler.file, y.handler.file) ||
-            x.handler.line - y.handler.line ||
-            x.publish.line - y.publish.line ||
-            compare(x.id, y.id),
-        );
+        .sort(byPlace);
     },
   };
 }
@@ -452,6 +446,15 @@ function messageInHandler(effect: PublishEffect, calls: readonly CallNode[]): Me
     parameter = argument.parameter;
   }
   return message;
+}
+
+export function byPlace(x: Finding, y: Finding): number {
+  return (
+    compare(x.handler.file, y.handler.file) ||
+    x.handler.line - y.handler.line ||
+    x.publish.line - y.publish.line ||
+    compare(x.id, y.id)
+  );
 }
 
 /** Stable over edits that leave the names alone; an ordinal tells equal ones apart. */

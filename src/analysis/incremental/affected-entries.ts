@@ -6,15 +6,23 @@ import type { Part } from '../interpreter/partial.js';
 const LARGEST_SHARE = 0.3;
 const SMALL_PART = 500;
 
+interface Affected extends Pick<Part, 'entries'> {
+  /** The files whose code the affected entries have run. */
+  readonly reachedFiles: ReadonlySet<string>;
+}
+
 /**
- * Returns the entries that have read a changed unit, with all functions of `files` and the entries that register
- * listeners. Null: they are too many, or one of them ran out of steps, so that its result depends on the entries before it.
+ * Returns the entries that have read a changed unit, with all functions of `files`. Null: they are too many, or one of
+ * them ran out of steps, so that its result depends on the entries before it.
+ *
+ * To `report` findings, a part needs every listener and hook. To `compare` two versions, it needs only its own arguments.
  */
 export function findAffectedEntries(
-  { units, runs, edges, closures, registrars, cut }: Dependencies,
+  { units, runs, edges, closures, registrars, registered, cut }: Dependencies,
   files: ReadonlySet<string>,
   isChanged: (unit: Unit) => boolean,
-): Part['entries'] | null {
+  purpose: 'report' | 'compare',
+): Affected | null {
   const [callers, callees] = [new Map<number, number[]>(), new Map<number, number[]>()];
   for (let at = 0; at < edges.length; at += 2) {
     const [caller, callee] = [edges[at] as number, edges[at + 1] as number];
@@ -32,15 +40,18 @@ export function findAffectedEntries(
   );
   if (cut.some((run) => readers.has(run))) return null;
   const affected = (callees.get(ENTRY) ?? []).filter((run) => readers.has(run) || files.has(unitOf(run).file));
-  const needed = readers.size === 0 ? affected : [...affected, ...registrars];
+  const needsRegistrars = purpose === 'report' || registered.some((run) => readers.has(run));
+  const needed = needsRegistrars ? [...affected, ...registrars] : affected;
   if (reachable(needed, (run) => callees.get(run)).size > Math.max(SMALL_PART, runs.length * LARGEST_SHARE))
     return null;
   const starts = new Map<string, Set<Unit['start']>>();
   for (const { file, start } of needed.map(unitOf)) getOrMake(starts, file, () => new Set<Unit['start']>()).add(start);
-  return new Map<string, ReadonlySet<Unit['start']> | 'all'>([
+  const entries = new Map<string, ReadonlySet<Unit['start']> | 'all'>([
     ...starts,
     ...[...files].map((file) => [file, 'all'] as const),
   ]);
+  const reached = [...reachable(affected, (run) => callees.get(run))];
+  return { entries, reachedFiles: new Set(reached.map((run) => unitOf(run).file)) };
 }
 
 function reachable(from: readonly number[], next: (run: number) => readonly number[] | undefined): ReadonlySet<number> {

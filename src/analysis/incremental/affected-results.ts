@@ -1,4 +1,5 @@
 import type { Finding, Subscriber } from '../../core/finding.js';
+import type { Step } from '../../ir/facts.js';
 import type { ProgramAnalysis } from '../findings/analyse-program.js';
 import type { Unit } from '../interpreter/dependencies.js';
 import { spanKey } from '../symbols/keys.js';
@@ -25,8 +26,9 @@ export function analyseAffected(
     const now = new Set(sharedValuesOf(program, file));
     if (!sharedValuesOf(before.program, file).every((value) => now.has(value))) return null;
   }
-  const entries = findAffectedEntries(dependencies, files, ({ file }) => files.has(file));
-  if (entries === null) return null;
+  const affected = findAffectedEntries(dependencies, files, ({ file }) => files.has(file), 'report');
+  if (affected === null) return null;
+  const { entries, reachedFiles } = affected;
   const part = run(workspace, program, { entries });
   if (part.notAnalysed.length > 0) return null;
 
@@ -36,8 +38,9 @@ export function analyseAffected(
     );
   const others = findings.filter((finding) => !isAffected(finding));
   const followed = new Set(part.calls.map(({ span }) => spanKey(span)));
-  const reached = others.filter(({ publish }) =>
-    [publish, ...publish.path].every(({ span }) => followed.has(spanKey(span))),
+  const reached = others.filter(
+    ({ handler, publish }) =>
+      reachedFiles.has(handler.file) && [publish, ...publish.path].every(({ span }) => followed.has(spanKey(span))),
   );
   const otherSubscribers = subscribers.filter(({ file }) => !files.has(file));
   const agrees =
@@ -63,7 +66,16 @@ export function analyseAffected(
 /** An entry may use a module's variables and a class's fields without running any function of their file. */
 function sharedValuesOf({ files }: Program, file: string): readonly string[] {
   const { top = [], classes = [] } = files.get(file) ?? {};
-  return [...top, ...classes.flatMap(({ fields }) => fields)].map((each) => withoutPositions(each));
+  return [...top.flatMap(splitRoutes), ...classes.flatMap(({ fields }) => fields)].map((each) =>
+    withoutPositions(each),
+  );
+}
+
+/** A rewrite adds to the relay's table of routes, which changes none of those that are there. */
+function splitRoutes(step: Step): readonly unknown[] {
+  if (step.kind !== 'declare' || step.binding.kind !== 'name' || step.binding.name !== 'routes') return [step];
+  const table = step.value?.kind === 'cast' ? step.value.of : step.value;
+  return table?.kind === 'object' ? table.properties : [step];
 }
 
 function isSubset<T>(some: readonly T[], all: readonly T[], keyOf: (item: T) => string): boolean {

@@ -14,9 +14,13 @@ export interface EditedFile {
   readonly positions: PositionMap;
   /** The outermost functions that are changed or gone, as they were. */
   readonly changed: readonly FunctionFact[];
+  /** Those that are changed or new, as they are. */
+  readonly changedNow: readonly FunctionFact[];
   /** The names that only one of the versions declares. */
   readonly ownNames: ReadonlySet<string>;
 }
+
+export type Edits = ReadonlyMap<string, EditedFile>;
 
 /** Returns null if the edit may change what an import, a name or a type resolves to. */
 export function compareVersions(
@@ -40,7 +44,11 @@ export function compareVersions(
   const changed = before.facts.functions
     .filter(isOutermost)
     .filter(({ start, end }) => now.get(positions.start(start) ?? -1) !== before.text.slice(start, end));
-  return { before, after, positions, changed, ownNames };
+  const kept = new Set(
+    before.facts.functions.filter((fact) => !changed.includes(fact)).map(({ start }) => positions.start(start)),
+  );
+  const changedNow = after.facts.functions.filter((fact) => isOutermost(fact) && !kept.has(fact.start));
+  return { before, after, positions, changed, changedNow, ownNames };
 }
 
 function isOutermost({ parent }: FunctionFact): boolean {

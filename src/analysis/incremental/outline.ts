@@ -1,10 +1,14 @@
+import type { Catalog } from '../../adapters/catalog.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
-import { dotted, visitSteps } from '../../ir/visit.js';
+import { dotted, visitFile, visitSteps } from '../../ir/visit.js';
 import { SERVER_START } from '../heuristics/control-flow.js';
 import { HOOK_FUNCTION } from '../heuristics/databases.js';
+import { receiverNames } from '../interpreter/field-based.js';
 import { isMerge } from '../interpreter/groups.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { specifiersOf } from '../symbols/declarations.js';
+import type { Program } from '../symbols/program.js';
+import { constantText } from '../symbols/tokens.js';
 
 const POSITIONS: ReadonlySet<string> = new Set(['start', 'end', 'line', 'nameEnd', 'lineStarts']);
 
@@ -88,4 +92,19 @@ export function indexedCodeOf(
       if (part !== null) found.push(name, part);
     });
   return withoutPositions(found);
+}
+
+/** Whether only one version resolves a property by its name, and the project assigns something to that name. */
+export function resolvesOtherNames(before: Program, after: Program, catalog: Catalog): boolean {
+  const [old, now] = [receiverNames(before, catalog), receiverNames(after, catalog)];
+  const differing = [...old, ...now].filter((name) => old.has(name) !== now.has(name));
+  if (differing.length === 0) return false;
+  const assigned = new Set<string | null>();
+  for (const facts of after.files.values())
+    visitFile(facts, (e) => {
+      if (e.kind !== 'assign') return;
+      if (e.target.kind === 'member') assigned.add(e.target.name);
+      if (e.target.kind === 'index') assigned.add(constantText(after, facts.file, e.target.index));
+    });
+  return differing.some((name) => assigned.has(name));
 }

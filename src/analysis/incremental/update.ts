@@ -1,20 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Catalog } from '../../adapters/catalog.js';
 import type { ResolvedCall } from '../../core/finding.js';
+import type { Place } from '../../core/place.js';
 import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend } from '../../ir/frontend.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { ProgramAnalysis } from '../findings/analyse-program.js';
+import { byPlace } from '../findings/findings.js';
 import type { Unit } from '../interpreter/dependencies.js';
 import type { Part } from '../interpreter/partial.js';
 import { decoratorCode } from '../symbols/decorator-keys.js';
 import type { Program } from '../symbols/program.js';
 import type { Placed } from '../symbols/tokens.js';
 import { findAffectedEntries } from './affected-entries.js';
-import { compareVersions, mentions, type EditedFile } from './edited-file.js';
+import { inertCallsIn, isInEdit, mayCallOwnName } from './edited-calls.js';
+import { compareVersions, mentions, type EditedFile, type Edits } from './edited-file.js';
 import { mergeCalls, type IsInert } from './merge-calls.js';
 import { ITERATING, observe } from './observations.js';
-import { indexedCodeOf } from './outline.js';
+import { indexedCodeOf, resolvesOtherNames } from './outline.js';
 import { withMovedPositions } from './positions.js';
 
 /** The project as it is now, and how to analyse another version of it. */
@@ -26,8 +29,6 @@ export interface Analyser {
   readonly link: (facts: ReadonlyMap<string, FileFacts>) => Program;
   readonly run: (workspace: Workspace, program: Program, part?: Part) => ProgramAnalysis;
 }
-
-type Edits = ReadonlyMap<string, EditedFile>;
 
 /**
  * Returns the analysis after an edit, given the one before it and the earlier texts of the edited files. Null: the
@@ -41,7 +42,9 @@ export function updateAnalysis(
   oldTexts: ReadonlyMap<string, string>,
   analyser: Analyser,
 ): ProgramAnalysis | null {
-  const { workspace, program, catalog, link, run } = analyser;
+  const { workspace, catalog, link, run } = analyser;
+  // A run leaves memos on its program, and the whole analysis may still follow.
+  const program = link(analyser.program.files);
   const { dependencies } = cached;
   const edits = cached.notAnalysed.length > 0 ? null : compareFiles(oldTexts, analyser);
   if (edits === null) return null;
@@ -57,15 +60,20 @@ export function updateAnalysis(
   const isEdited = ({ file, expression }: Placed): boolean =>
     edits.get(file)?.changed.some(({ start, end }) => start <= expression.start && expression.start < end) === true;
   if (decoratorCode(oldProgram).some(isEdited)) return null;
-  const isSought = (name: string): boolean => dependencies.sought.includes(name) || catalog.isEffectName(name);
+  const isEffectName = (name: string): boolean => catalog.isEffectName(name) && !ITERATING.has(name);
+  const isSought = (name: string): boolean => dependencies.sought.includes(name) || isEffectName(name);
   for (const file of changedFiles)
-    if (indexedCodeOf({ program: oldProgram, catalog }, file, isSought) !== indexedCodeOf(analyser, file, isSought))
+    if (
+      indexedCodeOf({ program: oldProgram, catalog }, file, isSought) !==
+      indexedCodeOf({ program, catalog }, file, isSought)
+    )
       return null;
-  const isInert = inertCallsIn(analyser, edits);
-  const whole = toNewPositions(cached, edits, isInert);
-  if (whole === null) return null;
-  const entries = findAffectedEntries(dependencies, changedFiles, isChanged);
-  if (entries === null) return null;
+  if (resolvesOtherNames(oldProgram, program, catalog)) return null;
+  const wasInert = inertCallsIn(oldProgram, edits);
+  const whole = toNewPositions(cached, edits, wasInert);
+  if (whole === null || whole.calls.some((call) => mayCallOwnName(call, edits, workspace))) return null;
+  const entries = findAffectedEntries(dependencies, changedFiles, isChanged, 'compare')?.entries;
+  if (entries === undefined) return null;
 
   const sides = {
     catalog,
@@ -81,18 +89,25 @@ export function updateAnalysis(
   const before = toNewPositions(
     run(overlay(workspace, oldTexts), oldProgram, { entries, observer: old.observer }),
     edits,
-    isInert,
+    wasInert,
   );
   if (before === null) return null;
+  // A report quotes code, and only what the part quotes too is compared.
+  const compared = new Set(quotesOf(before, edits));
+  if (!quotesOf(whole, edits).every((quote) => compared.has(quote))) return null;
   const after = run(workspace, program, { entries, observer: now.observer });
   if (after.notAnalysed.length > 0 || !isDeepStrictEqual(old.seen, now.seen)) return null;
   if (!isDeepStrictEqual(reportOf(before), reportOf(after))) return null;
+  // The whole analysis knows more values than a part, so the edit may turn such a call into a write or a publish.
+  const mayHaveEffect = ({ callee }: ResolvedCall): boolean =>
+    callee.kind === 'unknown' && callee.isOfLanguage !== true && isEffectName(callee.text);
+  if (after.calls.some((call) => isInEdit(call, edits) && mayHaveEffect(call))) return null;
   const calls = mergeCalls(
     { whole: whole.calls, before: before.calls, after: after.calls },
     (call) => isInEdit(call, edits),
-    isInert,
+    inertCallsIn(program, edits),
   );
-  return calls === null ? null : { ...whole, calls };
+  return calls === null ? null : { ...whole, calls, findings: whole.findings.toSorted(byPlace) };
 }
 
 function compareFiles(oldTexts: ReadonlyMap<string, string>, { workspace, program, frontend }: Analyser): Edits | null {
@@ -113,24 +128,6 @@ function compareFiles(oldTexts: ReadonlyMap<string, string>, { workspace, progra
   return edits;
 }
 
-/** A call of the project's code decides whether that is an entry, and the whole analysis may resolve what a part cannot. */
-function inertCallsIn({ program }: Analyser, edits: Edits): IsInert {
-  const isDeclared = (name: string): boolean =>
-    [...program.files.values()].some(({ functions }) => functions.some((fact) => fact.name === name));
-  const lastName = (text: string): string => text.slice(text.lastIndexOf('.') + 1);
-  return ({ callee, effects }) => {
-    if (Object.values(effects).includes(true)) return false;
-    if (callee.kind === 'project')
-      return callee.functions.every(({ file, name }) => edits.get(file)?.ownNames.has(lastName(name)));
-    return (
-      callee.kind === 'external' ||
-      callee.isOfLanguage === true ||
-      ITERATING.has(lastName(callee.text)) ||
-      !isDeclared(lastName(callee.text))
-    );
-  };
-}
-
 /** Leaves out the inert calls that the edit has removed. Null: it has removed something else that the analysis names. */
 function toNewPositions(analysis: ProgramAnalysis, edits: Edits, isInert: IsInert): ProgramAnalysis | null {
   const maps = new Map([...edits].map(([file, { positions }]) => [file, positions]));
@@ -140,20 +137,18 @@ function toNewPositions(analysis: ProgramAnalysis, edits: Edits, isInert: IsIner
   return withMovedPositions({ ...analysis, calls }, maps);
 }
 
-function reportOf({ findings, safe, subscribers, stored, unresolved, notAnalysed }: ProgramAnalysis): unknown {
-  return [findings, safe, subscribers, stored, unresolved, notAnalysed];
+/** Returns the texts of a report, at its new positions, that lie in a changed function. */
+function quotesOf({ findings, unresolved }: ProgramAnalysis, edits: Edits): readonly string[] {
+  const isChanged = ({ file, line }: Place): boolean => {
+    const edit = edits.get(file);
+    const lineAt = (offset: number): number => edit?.after.text.slice(0, offset).split('\n').length ?? 0;
+    return edit?.changedNow.some(({ start, end }) => lineAt(start) <= line && line <= lineAt(end)) === true;
+  };
+  return [...findings.flatMap(({ witness }) => witness), ...unresolved]
+    .filter(isChanged)
+    .map((each) => JSON.stringify(each));
 }
 
-/** Whether a call, at its new position, is in a changed or a new function. */
-function isInEdit({ span }: ResolvedCall, edits: Edits): boolean {
-  const edit = edits.get(span.file);
-  if (edit === undefined) return false;
-  const around = edit.after.facts.functions.find(
-    ({ parent, start, end }) => parent === null && start <= span.start && span.end <= end,
-  );
-  if (around === undefined) return false;
-  return (
-    edit.ownNames.has(around.name ?? '') ||
-    edit.changed.some(({ start }) => edit.positions.start(start) === around.start)
-  );
+function reportOf({ findings, safe, subscribers, stored, unresolved, notAnalysed }: ProgramAnalysis): unknown {
+  return [findings, safe, subscribers, stored, unresolved, notAnalysed];
 }

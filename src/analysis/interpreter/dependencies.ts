@@ -20,6 +20,8 @@ export interface Dependencies {
   readonly closures: readonly number[];
   /** Entries that registered a handler, a listener or a hook. */
   readonly registrars: readonly number[];
+  /** Entries that get their arguments from a registration. */
+  readonly registered: readonly number[];
   /** Entries that ran out of steps. */
   readonly cut: readonly number[];
   /** Units whose code was read without a run. */
@@ -50,7 +52,12 @@ export class DependencyRecorder {
   private readonly indexes = new Map<FunctionFact | string, number>();
   private readonly runs: number[] = [];
   private readonly edges: number[] = [];
-  private readonly marks = { closures: new Set<number>(), registrars: new Set<number>(), cut: new Set<number>() };
+  private readonly marks = {
+    closures: new Set<number>(),
+    registrars: new Set<number>(),
+    registered: new Set<number>(),
+    cut: new Set<number>(),
+  };
   private readonly inspected = new Set<number>();
 
   constructor(private readonly program: Program) {}
@@ -69,7 +76,7 @@ export class DependencyRecorder {
     if (fact !== null && fact.parent !== null) this.marks.closures.add(run);
   }
 
-  markLastEntry(as: 'registrars' | 'cut'): void {
+  markLastEntry(as: 'registrars' | 'registered' | 'cut'): void {
     if (this.lastEntry !== ENTRY) this.marks[as].add(this.lastEntry);
   }
 
@@ -84,6 +91,7 @@ export class DependencyRecorder {
       edges: Int32Array.from(this.edges),
       closures: [...this.marks.closures],
       registrars: [...this.marks.registrars],
+      registered: [...this.marks.registered],
       cut: [...this.marks.cut],
       inspected: [...this.inspected],
       sought: [...this.sought],

@@ -1,8 +1,10 @@
-import { promisified } from '../../adapters/catalog.js';
+import { promisified, type Catalog } from '../../adapters/catalog.js';
+import { oncePerPair } from '../../core/memo.js';
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
 import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
+import type { Program } from '../symbols/program.js';
 import { ANYTHING, decoration, runPutting, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
@@ -112,27 +114,38 @@ const asked = new WeakMap<InterpreterState, Names>();
 function namesAsked(state: InterpreterState): Names {
   const known = asked.get(state);
   if (known !== undefined) return known;
-  const names = new Set<string>();
   const decorated = new Set<string>();
   const groups = noGroups();
-  const own = ownEffectNames(state);
   for (const facts of state.program.files.values()) {
     visitFile(facts, (e) => {
       if (e.kind !== 'call') return;
       noteGroupCall(state, groups, { file: facts.file, call: e });
       const told = decoration(e);
       if (told !== null) decorated.add(told);
-      if (e.callee.kind === 'member' && (own.has(e.callee.name) || state.catalog.isEffectName(e.callee.name)))
-        addNames(e.callee.object, names);
     });
   }
-  const found = { all: new Set([...names, ...decorated]), decorated, groups };
+  const found = { all: new Set([...receiverNames(state.program, state.catalog), ...decorated]), decorated, groups };
   asked.set(state, found);
   return found;
 }
 
+/** The names in the receivers of calls that may write or publish. */
+export const receiverNames = oncePerPair((program: Program, catalog: Catalog): ReadonlySet<string> => {
+  const [names, own] = [new Set<string>(), ownEffectNames(program, catalog)];
+  for (const facts of program.files.values())
+    visitFile(facts, (e) => {
+      if (
+        e.kind === 'call' &&
+        e.callee.kind === 'member' &&
+        (own.has(e.callee.name) || catalog.isEffectName(e.callee.name))
+      )
+        addNames(e.callee.object, names);
+    });
+  return names;
+});
+
 /** Methods of the project that write or publish through what their object has, `deliver(parcel) { return this.client.send(parcel); }`, by their names. */
-function ownEffectNames({ catalog, program }: InterpreterState): ReadonlySet<string> {
+function ownEffectNames(program: Program, catalog: Catalog): ReadonlySet<string> {
   const names = new Set<string>();
   for (const { functions } of program.files.values())
     for (const { name, classId, body } of functions) {
