@@ -119,7 +119,11 @@ export class Shop {
     expect(part?.join()).toContain('Shop.open legacy');
   });
 
-  test('is the whole one if a manifest changes', () => {
-    expect(stagesAfter(project, { ...project, 'package.json': '{}' })[0]).toBeUndefined();
+  test.each([
+    ['a manifest', 'package.json', '{}'],
+    ['an import', service, source.replace("'typeorm'", "'./order'")],
+    ['a declaration', 'src/order.ts', (orderProject['src/order.ts'] as string).replace('export class', 'class')],
+  ])('is the whole one if %s changes', (_, file, text) => {
+    expect(stagesAfter(project, { ...project, [file]: text })[0]).toBeUndefined();
   });
 });

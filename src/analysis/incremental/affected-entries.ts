@@ -7,8 +7,8 @@ const LARGEST_SHARE = 0.3;
 const SMALL_PART = 500;
 
 interface Affected extends Pick<Part, 'entries'> {
-  /** The files whose code the affected entries have run. */
-  readonly reachedFiles: ReadonlySet<string>;
+  /** The code that the affected entries have run. */
+  readonly reachedUnits: readonly Unit[];
 }
 
 /**
@@ -39,6 +39,10 @@ export function findAffectedEntries(
       isClosure.has(run) ? [...(callers.get(run) ?? []), ...(runsOf.get(unitOf(run)) ?? [])] : callers.get(run),
   );
   if (cut.some((run) => readers.has(run))) return null;
+  // What the top level of a module computes is kept for entries that never run it. A comparison observes those values.
+  const isTop = (run: number): boolean => unitOf(run).start === null;
+  const isComputing = (run: number): boolean => callees.get(run)?.some((callee) => readers.has(callee)) === true;
+  if (purpose === 'report' && [...readers].some((run) => isTop(run) && isComputing(run))) return null;
   const affected = (callees.get(ENTRY) ?? []).filter((run) => readers.has(run) || files.has(unitOf(run).file));
   const needsRegistrars = purpose === 'report' || registered.some((run) => readers.has(run));
   const needed = needsRegistrars ? [...affected, ...registrars] : affected;
@@ -51,7 +55,7 @@ export function findAffectedEntries(
     ...[...files].map((file) => [file, 'all'] as const),
   ]);
   const reached = [...reachable(affected, (run) => callees.get(run))];
-  return { entries, reachedFiles: new Set(reached.map((run) => unitOf(run).file)) };
+  return { entries, reachedUnits: [...new Set(reached.map(unitOf))] };
 }
 
 function reachable(from: readonly number[], next: (run: number) => readonly number[] | undefined): ReadonlySet<number> {

@@ -1,7 +1,9 @@
 import type { Finding, Subscriber } from '../../core/finding.js';
 import type { Step } from '../../ir/facts.js';
+import { visitFile } from '../../ir/visit.js';
 import type { ProgramAnalysis } from '../findings/analyse-program.js';
-import type { Unit } from '../interpreter/dependencies.js';
+import { outermost, type Unit } from '../interpreter/dependencies.js';
+import { decoratorCode } from '../symbols/decorator-keys.js';
 import { spanKey } from '../symbols/keys.js';
 import type { Program } from '../symbols/program.js';
 import { findAffectedEntries } from './affected-entries.js';
@@ -22,13 +24,14 @@ export function analyseAffected(
   const { dependencies, findings, subscribers, calls } = before.found;
   if (dependencies.readsAllWrites) return null;
   if (dependencies.inspected.some((unit) => files.has((dependencies.units[unit] as Unit).file))) return null;
+  if (decoratorCode(before.program).some(({ file }) => files.has(file))) return null;
   for (const file of files) {
     const now = new Set(sharedValuesOf(program, file));
     if (!sharedValuesOf(before.program, file).every((value) => now.has(value))) return null;
   }
   const affected = findAffectedEntries(dependencies, files, ({ file }) => files.has(file), 'report');
   if (affected === null) return null;
-  const { entries, reachedFiles } = affected;
+  const { entries, reachedUnits } = affected;
   const part = run(workspace, program, { entries });
   if (part.notAnalysed.length > 0) return null;
 
@@ -38,10 +41,11 @@ export function analyseAffected(
     );
   const others = findings.filter((finding) => !isAffected(finding));
   const followed = new Set(part.calls.map(({ span }) => spanKey(span)));
-  const reached = others.filter(
-    ({ handler, publish }) =>
-      reachedFiles.has(handler.file) && [publish, ...publish.path].every(({ span }) => followed.has(spanKey(span))),
-  );
+  const reached = others.filter(({ handler: { file, span } }) => {
+    const fact = program.functionAt(span);
+    const start = fact === undefined ? null : outermost(program.facts(file), fact).start;
+    return reachedUnits.some((unit) => unit.file === file && unit.start === start);
+  });
   const otherSubscribers = subscribers.filter(({ file }) => !files.has(file));
   const agrees =
     isSubset(reached, part.findings, findingKey) &&
@@ -63,12 +67,21 @@ export function analyseAffected(
   };
 }
 
-/** An entry may use a module's variables and a class's fields without running any function of their file. */
+/** Returns what an entry may use of a file without running any of its functions. An edit may add to it. */
 function sharedValuesOf({ files }: Program, file: string): readonly string[] {
-  const { top = [], classes = [] } = files.get(file) ?? {};
-  return [...top.flatMap(splitRoutes), ...classes.flatMap(({ fields }) => fields)].map((each) =>
-    withoutPositions(each),
-  );
+  const facts = files.get(file);
+  if (facts === undefined) return [];
+  const { imports, exports, interfaces, aliases, enums, top, classes, functions } = facts;
+  const shared: unknown[] = [...imports, ...exports, ...interfaces, ...aliases, ...enums, ...top.flatMap(splitRoutes)];
+  shared.push(exports.some(({ name }) => name !== 'default'));
+  for (const { fields, methods, constructorId, ...header } of classes) {
+    const { parameters = [], body = [] } = functions[constructorId ?? -1] ?? {};
+    shared.push(header, ...fields, ...methods, ...parameters, ...body);
+  }
+  visitFile(facts, (e) => {
+    if (e.kind === 'assign' && e.target.kind !== 'name') shared.push(e);
+  });
+  return shared.map((each) => withoutPositions(each));
 }
 
 /** A rewrite adds to the relay's table of routes, which changes none of those that are there. */
