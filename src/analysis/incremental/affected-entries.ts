@@ -2,8 +2,8 @@ import { getOrMake } from '../../core/memo.js';
 import { ENTRY, type Dependencies, type Unit } from '../interpreter/dependencies.js';
 import type { Part } from '../interpreter/partial.js';
 
-/** Beyond this share of all runs, one whole analysis is quicker. A small part is always tried. */
-const LARGEST_SHARE = 0.3;
+/** Beyond this share of all runs, a part costs too much whenever the whole analysis has to follow. A small part is always tried. */
+const LARGEST_SHARE = 0.1;
 const SMALL_PART = 500;
 
 interface Affected extends Pick<Part, 'entries'> {
