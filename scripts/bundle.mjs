@@ -10,7 +10,8 @@ export async function bundle() {
   await build({
     input: { main: 'dist/src/cli/main.js', 'parse-worker': 'dist/src/frontends/parse-worker.js' },
     platform: 'node',
-    external: (id, importer) => importer !== undefined && !id.startsWith('.') && !path.isAbsolute(id),
+    // The bundler adds helpers from a package of its own, which users do not have.
+    external: (id, importer) => importer !== undefined && !/^(?:\.|@oxc-project\/)/.test(id) && !path.isAbsolute(id),
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     // Standard output belongs to `npm pack --json`.
     onLog: (_level, log) => console.error(log.message),
