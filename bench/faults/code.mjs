@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { defaultTables } from '../../dist/src/schema/tables.js';
-import { placeWithImports, renderInboxFiles, renderOutboxFiles, renderRelayFiles } from '../../dist/src/templates/place.js';
+import { placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../dist/src/templates/place.js';
+import { renderRelayFiles } from '../../dist/src/templates/relay-files.js';
 import { brokers } from './brokers.mjs';
 
 const drivers = { postgresql: 'pg', mariadb: 'mysql2' };

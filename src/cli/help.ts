@@ -127,7 +127,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   update: {
     usage: 'update [flags]',
     about:
-      'Merges the code that migration and relay wrote with the templates of this version; your edits stay. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
+      'Replaces the run time, and merges your own generated files with the templates of this version. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
     examples: ['update', 'update --service orders --write', 'update --join --write'],
   },
   status: {

@@ -113,6 +113,10 @@ export interface UpdateOptions extends WriteOptions {
   readonly service?: string;
   /** Joins the pool, and takes `enlist` out. */
   readonly join?: boolean;
+  /** Moves a flat outbox folder to the layout with the run time apart. */
+  readonly moveRuntime?: boolean;
+  /** Replaces edited files of the run time. */
+  readonly overwrite?: boolean;
 }
 
 export interface MigrationOptions extends WriteOptions {
@@ -144,6 +148,8 @@ export interface MigrationOptions extends WriteOptions {
   readonly storage?: StorageParameters;
   /** Adds the column `delivery` to an older outbox, with the code that uses it. */
   readonly upgrade?: boolean;
+  /** Also writes the functions of the explicit form. */
+  readonly manual?: boolean;
   /** Makes the index of a table that is in use without a lock on it. */
   readonly concurrently?: boolean;
   /** False: without a test of the code. */

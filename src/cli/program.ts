@@ -161,6 +161,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'the one service whose code is updated')
     .option('--join', 'also join the connection pool, and take the calls of enlist out')
+    .option('--move-runtime', "move the run time of an earlier release apart from the team's files")
+    .option('--overwrite', 'replace files of the run time even if they were edited')
     .action(run(commands.update));
 }
 
@@ -204,6 +206,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
         'captured',
       ]),
     )
+    .option('--manual', 'also write store or isFirstDelivery, for code that you change by hand')
     .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
     .option('--no-tests', 'without the test that Vitest or Jest runs on a database of yours')
     .option('--concurrently', 'make the index of a table that is in use without a lock on it (PostgreSQL)')

@@ -1,4 +1,5 @@
 import { ts } from '../core/typescript.js';
+import { checksumOf, isChecksum } from '../workspace/checksum.js';
 import { withoutLintHeader } from './lint-header.js';
 
 /**
@@ -8,6 +9,11 @@ import { withoutLintHeader } from './lint-header.js';
 export function isSameCode(file: string, one: string, other: string): boolean {
   const [a, b] = [withoutLintHeader(withLf(one)), withoutLintHeader(withLf(other))];
   return a === b || (/\.[jt]s$/.test(file) && tokensOf(a).join('\n') === tokensOf(b).join('\n'));
+}
+
+/** Whether a text is the one that the record of generated code has, as a text or as its checksum. */
+export function isAsRecorded(file: string, recorded: string, text: string): boolean {
+  return isChecksum(recorded) ? checksumOf(text) === recorded : isSameCode(file, recorded, text);
 }
 
 export function withLf(text: string): string {

@@ -55,7 +55,7 @@ const importPattern = /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"]
 export const codeStyleOf = whileUnchanged(
   (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>): CodeStyle => {
     const { root, outbox } = service;
-    const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { root, outbox });
+    const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { ...service, outbox });
     const ending = language === 'ts' ? /\.[cm]?tsx?$/ : /\.[cm]?jsx?$/;
     const prefix = service.root === '.' ? '' : `${service.root}/`;
     const sources = filesIn(workspace, root).filter((file) => ending.test(file));

@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../core/config.js';
+import { pathInLayout, type Layout } from '../workspace/layout.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { isOfTests, joinPath } from '../workspace/paths.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
@@ -7,7 +8,7 @@ import { whileUnchanged } from '../workspace/while-unchanged.js';
 /** TypeScript, or JavaScript as ES modules or as CommonJS. */
 export type Language = 'ts' | 'esm' | 'cjs';
 
-type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
 const sampleSize = 60;
 const moduleSyntax = /^(?:import\s+[\w{*'"]|export\s+[\w{*])/m;
@@ -36,22 +37,15 @@ export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Pla
 });
 
 /** Returns the path of a generated file such as `store` or `relay/rows`, in either language; null if it is missing. */
-export function findCodeFile(
-  workspace: Pick<Workspace, 'read'>,
-  { outbox }: Pick<Placed, 'outbox'>,
-  name: string,
-): string | null {
+export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
   return (
-    ['ts', 'js'].map((end) => joinPath(outbox, `${name}.${end}`)).find((file) => workspace.read(file) !== null) ?? null
+    ['ts', 'js'].map((end) => pathInLayout(service, `${name}.${end}`)).find((file) => workspace.read(file) !== null) ??
+    null
   );
 }
 
 /** Returns the text of a generated file, in either language; null if it is missing. */
-export function readCodeFile(
-  workspace: Pick<Workspace, 'read'>,
-  service: Pick<Placed, 'outbox'>,
-  name: string,
-): string | null {
+export function readCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
   const file = findCodeFile(workspace, service, name);
   return file === null ? null : workspace.read(file);
 }
@@ -60,7 +54,7 @@ export function readCodeFile(
 export function codeFile(workspace: Workspace, service: Placed, name: string): string {
   return (
     findCodeFile(workspace, service, name) ??
-    joinPath(service.outbox, `${name}${extensionOf(outboxLanguage(workspace, service))}`)
+    pathInLayout(service, `${name}${extensionOf(outboxLanguage(workspace, service))}`)
   );
 }
 

@@ -5,23 +5,18 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
 import { withOwnColumns } from '../schema/tables.js';
-import type { AppModule } from './app-module.js';
-import { withBrokerVariables, type BrokerVariables } from './broker-variables.js';
-import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
-import { unitName } from './deployment.js';
 import { downlevel, importDriverTypes, importGlobals } from './downlevel.js';
-import { readTemplate, withDatabaseVariable, withImports } from './files.js';
+import { readTemplate, withDatabaseVariable } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
-import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
+import { inLayout } from './layout.js';
 import { withTypedNulls } from './loose-nulls.js';
 import { forNode14 } from './node-14.js';
 import { withoutParameterProperties } from './parameter-properties.js';
-import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
 import { onlyRouteTypes } from './route-types.js';
 import { withTraceContext } from './trace-context.js';
-import { hasScopeFor, relayDriver, variantOf } from './variants.js';
+import { hasScopeFor, variantOf } from './variants.js';
 import { forOldTypeorm } from './old-typeorm.js';
 
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
@@ -65,64 +60,6 @@ const inboxScopeFiles = [
   'send-notes.ts',
 ] as const;
 const inboxFiles = [...sharedFiles, 'inbox.ts', 'inbox-metrics.ts'] as const;
-const relayFiles = [
-  'back-pressure.ts',
-  'batch.ts',
-  'breaker.ts',
-  'claimed-row.ts',
-  'destinations.ts',
-  'fault.ts',
-  'frontier.ts',
-  'in-order.ts',
-  'leader.ts',
-  'listen.ts',
-  'log.ts',
-  'metrics.ts',
-  'monitoring.ts',
-  'options.ts',
-  'process.ts',
-  'publisher.ts',
-  'relay.ts',
-  'rows.ts',
-  'turns.ts',
-] as const;
-/** Around them: the relay in an application of Nest, with its database and its clients or with its clients alone, or by itself. */
-const frames = {
-  nest: [
-    ['create-relay.ts', 'create-relay.ts'],
-    ['find-database.ts', 'find-database.ts'],
-    ['main.ts', 'main.ts'],
-    ['nest-providers.ts', 'nest-providers.ts'],
-    ['relay.module.ts', 'relay.module.ts'],
-    ['wake-on-commit.ts', 'wake-on-commit.ts'],
-  ],
-  'nest-clients': [
-    ['open-database.ts', 'open-database.ts'],
-    ['nest-providers.ts', 'nest-providers.ts'],
-    ['main.nest-clients.ts', 'main.ts'],
-  ],
-  standalone: [
-    ['open-database.ts', 'open-database.ts'],
-    ['main.standalone.ts', 'main.ts'],
-  ],
-} as const;
-
-/** What the relay's files need to know besides the service. */
-export interface RelayPlan {
-  readonly style: CodeStyle;
-  /** Transports that the routes use; at least one. */
-  readonly transports: readonly RelayTransport[];
-  /** Servers by which relays can agree on who leads. */
-  readonly leaders?: readonly RelayLeader[];
-  /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
-  readonly appModule: AppModule | null;
-  /** Whether the table has the column `delivery`; missing: it may not. */
-  readonly hasDelivery?: boolean;
-  readonly variables?: BrokerVariables;
-  /** The files in `routes/`. */
-  readonly routeFiles?: readonly RouteFile[];
-}
-
 /** The code of the publishing side: events, store, routes, and `withOutbox` for a table with the column `delivery`. */
 export function renderOutboxFiles(
   service: ServiceConfig,
@@ -135,7 +72,7 @@ export function renderOutboxFiles(
     file,
     content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
   }));
-  return inLanguage(files, style);
+  return inLayout(service, inLanguage(files, style));
 }
 
 /** Places templates, named as in the outbox folder, and all that they import. The result is TypeScript. */
@@ -171,9 +108,12 @@ const withoutRouteTypes = oncePerText((text) => onlyRouteTypes(text, []));
 
 /** The same as a file of the service, in its language. */
 export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, transports: readonly string[]): NewFile[] {
-  return inLanguage(
-    [{ file: path.posix.join(service.outbox, 'routes.ts'), content: renderRoutes(style, transports) }],
-    style,
+  return inLayout(
+    service,
+    inLanguage(
+      [{ file: path.posix.join(service.outbox, 'routes.ts'), content: renderRoutes(style, transports) }],
+      style,
+    ),
   );
 }
 
@@ -186,85 +126,7 @@ export function isShared(file: string): boolean {
 
 /** The code of the subscribing side: the inbox guard. */
 export function renderInboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
-  return inLanguage(placeWithImports({ service, tables, style }, inboxFiles), style);
-}
-
-/** Only TypeORM's connection can be taken from a Nest application; for any other ORM the relay opens its own. */
-export function relayFrame({ orm }: Pick<ServiceConfig, 'orm'>, appModule: AppModule | null): keyof typeof frames {
-  if (appModule === null) return 'standalone';
-  return orm === 'typeorm' ? 'nest' : 'nest-clients';
-}
-
-/** The relay, in the `relay` directory of the outbox. */
-export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, plan: RelayPlan): NewFile[] {
-  const { style, transports, leaders: led = [], hasDelivery = false, routeFiles = [] } = plan;
-  const frame = relayFrame(service, plan.appModule);
-  const driver = frame !== 'nest' ? relayDriver(service) : null;
-  const stack = driver === null ? service : { ...service, orm: driver };
-  const place = (name: string, target = name): NewFile =>
-    placeTemplate(
-      { service, tables, style, hasDelivery },
-      { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` },
-    );
-  const template = place('publishers.ts');
-  const createPublishers = {
-    ...template,
-    content: withBrokerVariables(onlyPublishers(template.content, transports), plan.variables ?? {}),
-  };
-  const hasSettings = frame !== 'nest' || settingsIn(createPublishers.content).length > 0;
-  const shared = new Set<string>(relayFiles);
-  const files = [
-    ...[...relayFiles, ...(tables.traceparent === true ? ['traced-route.ts'] : [])].map((name) => place(name)),
-    ...frames[frame].map(([name, target]) => place(name, target)),
-    ...withImports([...publisherFiles(transports), ...led.map((name) => leaders[name].file)], shared).map((name) =>
-      place(name),
-    ),
-    createPublishers,
-    // An outbox without the code of withOutbox does not have this file yet.
-    ...placeWithImports({ service, tables, style }, ['delivery.ts']),
-    {
-      file: path.posix.join(service.outbox, `${whitelistName}.ts`),
-      content: adapt(withRouteFiles(readTemplate(`outbox/${whitelistName}.ts`), service, routeFiles), style),
-    },
-    ...(hasSettings ? [place('setting.ts')] : []),
-    ...(driver === null
-      ? []
-      : [
-          placeTemplate(
-            { service, tables, style },
-            { template: `outbox/${variantOf('database.ts', stack)}`, target: 'relay/database.ts' },
-          ),
-        ]),
-  ];
-  const { appModule } = plan;
-  const placed = (driver === null ? files : files.map(withOwnDatabase)).map((file) =>
-    file.file.endsWith('/relay/leader.ts') ? withLeaders(file, led, service) : file,
-  );
-  const complete = placed
-    .map((file) =>
-      file.file.endsWith('/relay/main.ts') && appModule !== null ? withAppModule(file, appModule, style) : file,
-    )
-    .sort((a, b) => (a.file < b.file ? -1 : 1));
-  return inLanguage(complete, style);
-}
-
-function withLeaders({ file, content }: NewFile, chosen: readonly RelayLeader[], { name }: ServiceConfig): NewFile {
-  return { file, content: onlyLeaders(content, chosen).replaceAll('example-service', unitName(name)) };
-}
-
-/** The file, for a relay that has a `database.ts` beside it, and not that of store and inbox. */
-function withOwnDatabase({ file, content }: NewFile): NewFile {
-  const types = file.endsWith('/relay/database.ts') ? content.replace(/(from ['"])\.\/types/g, '$1../types') : content;
-  return { file, content: types.replace(/(from ['"])\.\.\/database/g, '$1./database') };
-}
-
-function withAppModule({ file, content }: NewFile, appModule: AppModule, style: CodeStyle): NewFile {
-  const relative = path.posix.relative(path.posix.dirname(file), appModule.file.replace(/\.ts$/, ''));
-  const specifier = `${relative.startsWith('.') ? relative : `./${relative}`}${style.importExtension}`;
-  const filled = content
-    .replace(/(['"])\.\.\/\.\.\/app\.module(?:\.[jt]s)?\1/, (_, quote: string) => `${quote}${specifier}${quote}`)
-    .replaceAll(/\bAppModule\b/g, () => appModule.name);
-  return { file, content: filled };
+  return inLayout(service, inLanguage(placeWithImports({ service, tables, style }, inboxFiles), style));
 }
 
 /** One shipped TypeScript file, filled in for a service. Every replaced text is in the template as it stands, so it compiles there, too. */

@@ -105,6 +105,11 @@ const service = object<PartialServiceConfig>(
             ['tool', 'directory'],
           )(value, at),
     outbox: folder,
+    runtime: folder,
+    runtimeImport: (value, at) =>
+      typeof value === 'string' && /^[\w@#~][\w@./~-]*\w$/.test(value)
+        ? value
+        : fail(at, "a package's name or a path alias, such as '@shop/outbox/dist'", value),
     form: oneOf('explicit', 'captured'),
     databaseUrlEnv: (value, at) =>
       typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]*$/.test(value)

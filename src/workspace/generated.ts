@@ -2,9 +2,11 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import path from 'node:path';
 import { ormIds, type Config, type ServiceConfig, type TablesConfig } from '../core/config.js';
 import { ToolError } from '../core/errors.js';
+import { checksumOf, isChecksum } from './checksum.js';
 import { defaultConfig } from './config.js';
 import { checkConfig } from './config-check.js';
 import { isObject, toObject } from './json.js';
+import { isRuntimeFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
@@ -16,14 +18,17 @@ export interface GeneratedCode {
   readonly tables: TablesConfig;
   /** Root module that the relay starts, `<file>#<class>`; null: there is none. */
   readonly module: string | null;
-  /** Texts as they were written, with LF, by their paths relative to the outbox directory of the service: it may be moved. */
+  /**
+   * Texts as they were written, with LF, by their paths relative to the outbox directory of the service: it may be moved.
+   * Of a file of the run time only the checksum is kept, so compare with `isAsRecorded`.
+   */
   readonly files: ReadonlyMap<string, string>;
 }
 
 /** Name of the record of a service. */
 export const recordName = '.generated.json';
 
-type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
 /** Where the record of a service is: beside its code, so that it is one, whether a command runs in the service's folder or in that of a whole workspace. */
 export function generatedFile({ outbox }: Pick<Placed, 'outbox'>): string {
@@ -58,13 +63,17 @@ function parse(text: string, { root, outbox }: Placed): GeneratedCode {
     orm: ormIds.find((id) => id === orm) ?? null,
     database: (['postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb'] as const).find((id) => id === database) ?? null,
   };
-  if (schemaVersion !== 1 || !isObject(files) || (module !== null && typeof module !== 'string'))
+  if (
+    (schemaVersion !== 1 && schemaVersion !== 2) ||
+    !isObject(files) ||
+    (module !== null && typeof module !== 'string')
+  )
     throw new Error('not of this form');
   return {
     stack: known,
     tables: checkConfig({ tables }, generatedFile({ outbox })).tables ?? defaultConfig.tables,
     module: module === null ? null : joinPath(root, module),
-    files: new Map(Object.entries(files).map(([name, packed]) => [name, unpack(packed)])),
+    files: new Map(Object.entries(files).map(([name, packed]) => [name, isChecksum(packed) ? packed : unpack(packed)])),
   };
 }
 
@@ -79,14 +88,14 @@ export function writeGenerated(
   const present = toObject(before === null ? null : JSON.parse(before));
   // Another version of zlib packs the same text otherwise: what is the same stays.
   const packed = toObject(present['files']);
-  const texts = [...files]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, text]) => [
-      name,
-      packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text),
-    ]);
+  const stored = (name: string, text: string): unknown => {
+    if (isChecksum(text)) return text;
+    if (isRuntimeFile(service, joinPath(service.outbox, name))) return checksumOf(text);
+    return packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text);
+  };
+  const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);
   const record = {
-    schemaVersion: 1,
+    schemaVersion: service.runtime === undefined ? 1 : 2,
     orm: stack.orm,
     database: stack.database,
     tables,

@@ -45,9 +45,10 @@ export function findLibrary(
         libraryOutboxes(workspace).includes(folder) ||
         (filesIn(workspace, folder).length === 0 && !exists(`${folder}.ts`) && !exists(`${folder}.js`)),
     );
+  const { runtime: _, ...flat } = service;
   return outbox === undefined
     ? `'${source}' has its own 'outbox' and 'outbox-scope' folders. Rename one: the rewrite needs it for generated code.`
-    : { ...service, root, outbox };
+    : { ...flat, root, outbox };
 }
 
 /** Returns the folders around a file, the innermost first, without the project's root. */

@@ -18,6 +18,7 @@ import {
   type Detected,
 } from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
+import { withLayout, withoutUsualRuntime } from './layout.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
@@ -58,8 +59,11 @@ export function completeServices(
   return partial.map((service) => {
     const { root, name } = service;
     const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
-    const complete = { ...found, ...service };
-    return isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete;
+    const complete = { ...withoutUsualRuntime(found), ...service };
+    return withLayout(
+      workspace,
+      isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete,
+    );
   });
 }
 
@@ -257,7 +261,7 @@ function describe(
   );
   const [variable] = variables.size === 1 ? variables : [];
   const outer = orm === 'doctrine' ? outerFolders(workspace, root) : [];
-  return {
+  return withLayout(workspace, {
     ...(outer.length === 0 ? {} : { [OUTER_FOLDERS]: outer }),
     name,
     root,
@@ -272,7 +276,7 @@ function describe(
         : { tool: orm, directory: detectMigrationDirectory(workspace, root).value ?? joinPath(source, 'migrations') },
     outbox: outboxOf(workspace, root),
     databaseUrlEnv: variable ?? findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
-  };
+  });
 }
 
 /** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from the root of the monorepo. */

@@ -8,7 +8,8 @@ import { createStatements, newTable, withoutDelivery } from '../../src/schema/cr
 import { sqlOperations } from '../../src/schema/operations/sql-operations.js';
 import { defaultTables } from '../../src/schema/tables.js';
 import { inLanguage } from '../../src/templates/javascript/convert.js';
-import { placeWithImports, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import { placeWithImports, renderOutboxFiles } from '../../src/templates/place.js';
+import { renderRelayFiles } from '../../src/templates/relay-files.js';
 import type { Delivery } from '../../templates/outbox/delivery.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';

@@ -7,7 +7,8 @@ import ts from 'typescript';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/schema/tables.js';
-import { renderInboxFiles, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import { renderInboxFiles, renderOutboxFiles } from '../../src/templates/place.js';
+import { renderRelayFiles } from '../../src/templates/relay-files.js';
 import { transpile } from '../transpile.js';
 
 const service: ServiceConfig = {

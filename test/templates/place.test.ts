@@ -9,7 +9,7 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { findAppModule } from '../../src/templates/app-module.js';
 import { codeStyleOf, defaultCodeStyle } from '../../src/templates/code-style.js';
 import { renderDeploymentFiles } from '../../src/templates/deployment.js';
-import { renderRelayFiles } from '../../src/templates/place.js';
+import { renderRelayFiles } from '../../src/templates/relay-files.js';
 import { readRoutes } from '../../src/templates/routes.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';

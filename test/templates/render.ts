@@ -4,13 +4,8 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { readTemplate } from '../../src/templates/files.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
-import {
-  adapt,
-  placeWithImports,
-  renderInboxFiles,
-  renderOutboxFiles,
-  renderRelayFiles,
-} from '../../src/templates/place.js';
+import { adapt, placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../src/templates/place.js';
+import { renderRelayFiles } from '../../src/templates/relay-files.js';
 import { publishers, type RelayTransport } from '../../src/templates/publishers.js';
 import { withRouteTypes } from '../../src/templates/route-types.js';
 import { renderTests } from '../../src/templates/tests.js';

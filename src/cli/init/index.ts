@@ -9,6 +9,7 @@ import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
+import { withoutUsualRuntime } from '../../workspace/layout.js';
 import { brokenManifests } from '../../workspace/manifests.js';
 import { detectServices, findGuesses, serviceAt, type Guess } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -51,7 +52,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     asker: canAsk ? (await import('../../wizard/ask.js')).terminalAsker : null,
   });
   const services = detected.map((service) => withMigrations(service, workspace));
-  const config: Config = { ...kept, services };
+  const config: Config = { ...kept, services: services.map(withoutUsualRuntime) };
   const changes = await withExemptions({ workspace, config }, [
     {
       file,

@@ -17,7 +17,8 @@ import { inLanguage, withFileNames } from '../../templates/javascript/convert.js
 import { codeFile, outboxLanguage, readCodeFile } from '../../templates/language.js';
 import { chooseLeaders, leaders, leadersIn, type LeaderServer } from '../../templates/leaders.js';
 import { linesOfPublishers, withLines, withPublishers } from '../../templates/own-publishers.js';
-import { adapt, placeWithImports, relayFrame, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
+import { adapt, placeWithImports, renderRoutesFile } from '../../templates/place.js';
+import { relayFrame, renderRelayFiles } from '../../templates/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
 import { isBundled, relayEntry } from '../../templates/relay-entry.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';

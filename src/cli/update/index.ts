@@ -20,6 +20,9 @@ import { generatedLibraries } from './libraries.js';
 import { planUpdate } from './plan.js';
 import { chain, withChanges } from '../join.js';
 
+/** A run time that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
+const REFUSALS = ['runtime-edited', 'not-movable'];
+
 /** `outboxify update`: the generated code of each service and shared library, merged with the templates of this version. */
 export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const context = await openContext(options);
@@ -38,10 +41,15 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       options.join === true && planned.length > 0
         ? { ...context, workspace: withChanges(workspace, planned) }
         : context;
-    const updated = await planUpdate(context, service, generated);
+    const updated = await planUpdate(context, service, generated, options);
     const plan = options.join === true ? await withJoin(current, service, updated) : updated;
     plans.push({ service, ...plan });
     planned = chain(planned, plan.changes);
+  }
+  const refusals = plans.flatMap(({ reasons }) => reasons).filter(({ code }) => REFUSALS.includes(code));
+  if (refusals.length > 0) {
+    report(context, options, { outcome: 'refused', reasons: refusals, files: [], patch: '' });
+    return exitCode.findings;
   }
   const offers =
     options.join === true
@@ -108,5 +116,6 @@ function report({ out }: CommandContext, { format }: UpdateOptions, outcome: Cha
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const { code, message } of outcome.reasons) out.print(`  ${code}  ${message}`);
+  if (outcome.outcome === 'refused') out.note('Nothing was written.');
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Run it again with '--write'.");
 }

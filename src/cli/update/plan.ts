@@ -5,11 +5,12 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
-import { isSameCode, withLf } from '../../editing/same-code.js';
+import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { readCodeFile } from '../../templates/language.js';
 import { publishers, publishersIn, relayTransports } from '../../templates/publishers.js';
 import { tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
@@ -42,7 +43,7 @@ interface Step {
   readonly after?: string | null;
   /** What the next update starts from; missing: there is no such file to follow. */
   readonly base?: string;
-  readonly note?: 'deleted' | 'not-recorded' | 'not-needed';
+  readonly note?: 'deleted' | 'not-recorded' | 'not-needed' | 'runtime-edited' | 'runtime-overwritten';
 }
 
 /** Merges what a service has made of its generated code with the templates of today. */
@@ -50,6 +51,7 @@ export async function planUpdate(
   context: Pick<CommandContext, 'workspace' | 'config'>,
   service: ServiceConfig,
   generated: GeneratedCode,
+  { overwrite = false }: { readonly overwrite?: boolean } = {},
 ): Promise<UpdatePlan> {
   const { workspace } = context;
   const rendered = new Map(
@@ -67,12 +69,15 @@ export async function planUpdate(
   const conflicts: Reason[] = [];
   for (const file of [...new Set([...rendered.keys(), ...recorded.keys()])].sort()) {
     const before = workspace.read(file);
-    const { after, base, note } = await bringUp(workspace, {
+    const states = {
       file,
       base: recorded.get(file) ?? null,
       yours: before === null ? null : withLf(before),
       theirs: rendered.get(file) ?? null,
-    });
+    };
+    const { after, base, note } = isRuntimeFile(service, file)
+      ? replace(states, overwrite)
+      : await bringUp(workspace, states);
     if (after !== undefined)
       changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
     if (base !== undefined) files.set(path.posix.relative(service.outbox, file), base);
@@ -104,6 +109,19 @@ function missingPublishers(workspace: Workspace, service: ServiceConfig): readon
       code: 'publisher-missing',
       message: `'${file}' needs a publisher for '${transport ?? ''}', and the relay does not start without one. Run 'outboxify relay --service ${shellWord(service.name)} --write'.`,
     }));
+}
+
+/** A file of the run time is never merged. */
+function replace({ file, base, yours, theirs }: States, overwrite: boolean): Step {
+  const next = theirs === null ? {} : { base: theirs };
+  if (yours === null) return theirs === null ? {} : { ...next, after: theirs };
+  if (theirs !== null && isSameCode(file, yours, theirs)) return next;
+  if (base !== null && isAsRecorded(file, base, yours))
+    return theirs !== null && !/\.(?:[jt]s|php)$/.test(file) && isAsRecorded(file, base, theirs)
+      ? next
+      : { ...next, after: theirs };
+  if (overwrite) return { ...next, after: theirs, note: 'runtime-overwritten' };
+  return { ...(base === null ? {} : { base }), note: 'runtime-edited' };
 }
 
 async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<Step> {
@@ -148,6 +166,9 @@ async function formattedLike(
 const explanations: Readonly<Record<NonNullable<Step['note']>, string>> = {
   deleted:
     "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
+  'runtime-edited':
+    "has been edited, and an update replaces the run time whole. Save what you need of the edit, then run 'outboxify update --overwrite --write'.",
+  'runtime-overwritten': 'has edits, which this update overwrites.',
   'not-recorded': 'was written or replaced by somebody else, and differs from the template. It is left as it is.',
   'not-needed':
     'is not part of the generated code any more. It has edits of yours, so it stays: delete it when nothing needs it.',

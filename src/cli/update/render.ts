@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { isSameCode } from '../../editing/same-code.js';
+import { isAsRecorded } from '../../editing/same-code.js';
 import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { codeStyleOf } from '../../templates/code-style.js';
@@ -11,7 +11,8 @@ import { renderJoinFiles } from '../../templates/join.js';
 import { extensionOf } from '../../templates/language.js';
 import { leadersIn } from '../../templates/leaders.js';
 import { renderPresentLibrary } from '../../templates/library.js';
-import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
+import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../../templates/place.js';
+import { renderRelayFiles } from '../../templates/relay-files.js';
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
@@ -111,7 +112,7 @@ export function olderServices(project: Project): readonly string[] {
             base !== undefined &&
             /\.(?:[jt]s|php)$/.test(file) &&
             !isWhitelist(file) &&
-            !isSameCode(file, base, content)
+            !isAsRecorded(file, base, content)
           );
         })
       );

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { hasTemplate } from '../../templates/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -16,9 +17,17 @@ export function recordSupportFiles(
   const services = new Map(resolveServices(workspace, config).map((service) => [service.outbox, service]));
   const records = [...services.values()].flatMap((service) => {
     const own = changes
-      .filter(({ file, before, after }) => isInFolder(file, service.outbox) && (before === null || after === null))
-      .map(({ file, after }) => ({ name: path.posix.relative(service.outbox, file), after }))
-      .filter(({ name }) => hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) || hasTemplate(`symfony/${name}`));
+      .filter(
+        ({ file, before, after }) =>
+          (isInFolder(file, service.outbox) || isRuntimeFile(service, file)) && (before === null || after === null),
+      )
+      .map(({ file, after }) => ({ file, name: path.posix.relative(service.outbox, file), after }))
+      .filter(
+        ({ file, name }) =>
+          isRuntimeFile(service, file) ||
+          hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) ||
+          hasTemplate(`symfony/${name}`),
+      );
     const generated = own.length === 0 ? null : readGenerated(workspace, service);
     if (generated === null) return [];
     const files = new Map(generated.files);

@@ -10,7 +10,7 @@ import { planMigration } from '../../../src/cli/migration/plan.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { codeStyleOf } from '../../../src/templates/code-style.js';
 import { readTemplate } from '../../../src/templates/files.js';
-import { renderRelayFiles } from '../../../src/templates/place.js';
+import { renderRelayFiles } from '../../../src/templates/relay-files.js';
 import { withRouteTypes } from '../../../src/templates/route-types.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { linkPackages } from '../../tools/link.js';

@@ -1,0 +1,59 @@
+// A service's outbox folder holds the team's few files; the run time lies apart. Earlier releases wrote both into one
+// flat folder, and a service with that layout has no `runtime`.
+import path from 'node:path';
+import type { ServiceConfig } from '../core/config.js';
+import { isInFolder, joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
+
+export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
+
+/** The generated files that the team reads and edits, without their extension. */
+const TEAM_FILES = /^(?:routes|routes\/.*|relay\/(?:main|publishers|captured-routes|open-database))$/;
+
+/** These name one service's pool, so they stay with the service even if it shares the rest of its run time. */
+const PER_SERVICE = /^(?:join-shared|pool-registry)$/;
+
+/** Returns the folder of a run time that is not shared. */
+export function ownRuntime({ outbox }: Layout): string {
+  return joinPath(outbox, 'runtime');
+}
+
+export function sharesRuntime({ outbox, runtime }: Layout): boolean {
+  return runtime !== undefined && !isInFolder(runtime, outbox);
+}
+
+/** Whether `update` replaces a file whole. */
+export function isRuntimeFile(service: Layout, file: string): boolean {
+  return service.runtime !== undefined && (isInFolder(file, service.runtime) || isInFolder(file, ownRuntime(service)));
+}
+
+/** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
+export function pathInLayout(service: Layout, name: string): string {
+  const stem = name.replace(/\.[jt]s$/, '');
+  if (service.runtime === undefined || TEAM_FILES.test(stem)) return joinPath(service.outbox, name);
+  return joinPath(PER_SERVICE.test(stem) ? ownRuntime(service) : service.runtime, name);
+}
+
+/** The reverse of `pathInLayout`. */
+export function nameInLayout(service: Layout, file: string): string {
+  const folders = service.runtime === undefined ? [] : [service.runtime, ownRuntime(service)];
+  return path.posix.relative(folders.find((folder) => isInFolder(file, folder)) ?? service.outbox, file);
+}
+
+/** Sets `runtime`, unless the service has generated code in the flat layout. */
+export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceConfig): ServiceConfig {
+  if (service.orm === 'doctrine') return service;
+  const { runtime = ownRuntime(service), ...flat } = service;
+  const hasCode = (folder: string): boolean =>
+    ['rows', 'store', 'inbox', 'scope'].some((name) =>
+      ['ts', 'js'].some((extension) => workspace.read(joinPath(folder, `${name}.${extension}`)) !== null),
+    );
+  const isMoved = /"schemaVersion":\s*2\b/.test(workspace.read(joinPath(service.outbox, '.generated.json')) ?? '');
+  return service.runtime === undefined || (hasCode(service.outbox) && !isMoved) ? flat : { ...service, runtime };
+}
+
+/** Returns the service as outboxify.json states it: a run time in the usual place is not named. */
+export function withoutUsualRuntime(service: ServiceConfig): ServiceConfig {
+  const { runtime: _, ...rest } = service;
+  return sharesRuntime(service) ? service : rest;
+}
