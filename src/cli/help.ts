@@ -17,7 +17,7 @@ Prepare
   plan                          write OUTBOX-MIGRATION.md, a checklist per handler and event
 
 Change (a dry run that prints a patch, until you add --write, --commit, --branch or --pr)
-  migration outbox|inbox        the table, in your own migration tool
+  migration outbox|inbox        the table, in your own migration tool, and its code
   rewrite <handler> --to <stage>  dual-publish first, outbox-only at the end
   inbox <subscriber>            make one subscriber ignore duplicates
   relay                         the relay, its whitelist and its deployment unit
@@ -26,12 +26,12 @@ Change (a dry run that prints a patch, until you add --write, --commit, --branch
 Guard and operate
   check                         for CI: no new dual write, no step back, tables and indexes as they must be
   ci                            write the GitHub workflow or GitLab job that runs the check
-  ops lag|failed|show|retry|purge|cut-over|parity   day-two work on the tables
+  ops lag|failed|show|retry|purge|cut-over|parity   inspect and maintain the tables
 
 Flags of every command
   --cwd <dir>                   directory of the project (default: the current one)
   --config <file>               configuration file (default: outboxify.json)
-  --format <format>             pretty, json; scan also sarif, markdown, html, github, gitlab
+  --format <format>             pretty, json; scan and check also sarif, github, gitlab; scan markdown, html
   --quiet                       results and errors only
   --no-color                    no colour
   --no-cache                    parse every file anew
@@ -84,7 +84,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   migration: {
     usage: 'migration outbox|inbox [flags]',
     about:
-      "The table's migration and entity, in the project's own tool and dialect. A table that is there is compared, and what it lacks is added. A dry run without --write.",
+      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also joins the pool.\nAn existing table gets what it lacks. A dry run without --write.",
     examples: [
       'migration outbox',
       'migration inbox --service payments --write',
@@ -94,7 +94,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   rewrite: {
     usage: 'rewrite <handler> --to dual-publish|outbox-only [flags]\n       outboxify rewrite --all [flags]',
     about:
-      'Rewrites one handler, proves the result, and prints the patch; --write writes it.\nA rewrite that cannot be proved is refused, with the reason.',
+      'Rewrites one handler, verifies the result, and prints the patch; --write writes it.\nIt may ask a question first (--answer). A rewrite that cannot be verified is refused, with the reason.',
     examples: [
       'rewrite OrderService.place --to dual-publish',
       'rewrite OrderService.place --to outbox-only --commit',
@@ -139,7 +139,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   check: {
     usage: 'check [flags]',
     about:
-      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Read-only.\nWith --probe, the statements of relay and inbox are tried on a scratch database: on a backlog, with a second relay, and with copies.",
+      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Only --update-baseline writes a file.\nWith --probe, the statements of relay and inbox are tried on a scratch database: on a backlog, with a second relay, and with copies.",
     examples: [
       'check',
       'check --db',
@@ -156,7 +156,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   ops: {
     usage: 'ops lag|failed|show|retry|purge|cut-over|parity [ids...] [flags]',
-    about: 'Day-two work on the outbox and inbox tables. Rows change only with --write.',
+    about: 'Inspects and maintains the outbox and inbox tables. Rows change only with --write.',
     examples: [
       'ops lag',
       'ops show 01890a5d-ac96-774b-bcce-b302099a8057',

@@ -26,7 +26,7 @@ export const stageRegression: CodeRule = {
   problem:
     'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again: its event can be lost.',
   solution:
-    'Bring the call of `store` back. Where the step back is meant, accept it with `outboxify check --update-baseline`.',
+    'Restore the scope or the call of `store`. If the step back is intended, accept it with `outboxify check --update-baseline`.',
 };
 
 export const staleBaseline: CodeRule = {
@@ -44,7 +44,7 @@ export const fileNotRead: CodeRule = {
   severity: 'error',
   problem:
     "The file does not parse, as with the marks of a merge conflict, or can't be opened. What it writes and publishes is unknown, so the check says nothing about it.",
-  solution: 'Mend the file. One that is no code of the project is named under `exclude` in `outboxify.json`.',
+  solution: 'Fix the file. If it is not your code, list it under `exclude` in `outboxify.json`.',
 };
 
 export const importNotRead: CodeRule = {
@@ -134,9 +134,9 @@ export const missingRoute: CodeRule = {
   id: 'missing-route',
   title: 'A stored event has no route',
   severity: 'error',
-  problem:
-    'The code stores an event whose type is not in `routes.ts`. The relay publishes only the types listed there, so its rows stay pending.',
-  solution: 'Add the type to `routes.ts`, with the destination of its legacy publish.',
+  problem: 'The code stores an event whose type has no route that the relay knows, so its rows stay pending.',
+  solution:
+    'Add a route for the type: to `routes.ts`, to `routes/` for a captured message, or to `Routes/` in PHP. After adding a file to `routes/`, run `outboxify relay --write`.',
 };
 
 export const writeOutsideInbox: CodeRule = {
@@ -146,7 +146,7 @@ export const writeOutsideInbox: CodeRule = {
   problem:
     'A subscriber asks the inbox, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it.',
   solution:
-    'Move the write behind `isFirstDelivery`, into its transaction. If repeating it is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
+    'Move the write into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction. If repeating it is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
 };
 
 export const codeRules: readonly CodeRule[] = [

@@ -13,7 +13,7 @@ export const gateReasons = {
   'no-cut-over':
     'No cut-over is recorded for the service. The relay would resend events that the legacy publish delivered before the subscribers had an inbox.',
   'missing-route':
-    'The handler stores an event whose type has no route in routes.ts. Without the legacy publish, nothing would deliver it.',
+    'The handler stores an event whose type has no route, or whose route the relay does not list yet. Without the legacy publish, nothing would deliver it.',
   'no-relay': 'The service has no relay. Without the legacy publish, nothing would deliver the event.',
   'connector-not-delivering':
     "The service's Debezium connector was stopped or behind at the last 'status --record', or it was not generated for the event's route.",
