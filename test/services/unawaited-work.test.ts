@@ -30,7 +30,8 @@ const call = (handler, id) => (handler.length > 1 ? require('node:util').promisi
 `;
 
 const onKnex = `const knex = require('knex');
-const db = knex({ client: 'pg', connection: process.env.DATABASE_URL, pool: { min: 0, max: 3 } });
+// Knex warns on stdout if it is closed while the note of a send waits for a connection.
+const db = knex({ client: 'pg', connection: process.env.DATABASE_URL, pool: { min: 0, max: 3 }, log: { warn: console.error } });
 const add = async (id) => void (await db('items').insert({ id }));
 const inTransaction = (outer, work) => (outer ? work(outer) : db.transaction(work));
 const find = async (narrow) => await narrow(db('items')).first();
