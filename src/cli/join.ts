@@ -1,6 +1,7 @@
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile, Reason } from '../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
+import { projectOf } from '../editing/project.js';
 import { planJoin } from '../join/plan-join.js';
 import { removeEnlist } from '../join/remove-enlist.js';
 import { renderJoinFiles } from '../templates/join.js';
@@ -12,6 +13,7 @@ import { overlay, type Workspace } from '../workspace/workspace.js';
 import { analyseProject } from './analyse.js';
 import type { CommandContext } from './context.js';
 import { recordLibraries } from './update/libraries.js';
+import { findEntry } from '../workspace/entry.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 
@@ -55,13 +57,20 @@ export async function removeEnlistCalls(
   service: ServiceConfig,
 ): Promise<readonly Change[]> {
   const services = resolveServices(workspace, config);
+  const entry = findEntry(workspace, service);
   const changes = workspace
     .files()
     .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isInFolder(file, service.outbox))
     .filter((file) => serviceOf(services, file)?.name === service.name && isInFolder(file, service.root))
     .flatMap((file) => {
       const before = workspace.read(file) ?? '';
-      const after = before.includes('enlist') ? removeEnlist(file, before) : before;
+      const after = before.includes('enlist')
+        ? removeEnlist(
+            file,
+            before,
+            (specifier) => entry !== null && projectOf(workspace).resolve(specifier, file) === entry,
+          )
+        : before;
       return after === before ? [] : [{ file, before, after }];
     });
   return formatChanges(workspace, changes);

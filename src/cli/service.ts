@@ -1,10 +1,10 @@
 import type { ServiceConfig } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
-import { findCodeFile } from '../templates/language.js';
 import { PROJECT_FILES } from '../workspace/libraries.js';
 import { joinPath } from '../workspace/paths.js';
 import { applicationRoots, serviceIn } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { hasTableCode } from '../templates/table-code.js';
 
 /** The service that `--service` names: by its name, that of its package, or its folder. */
 export function serviceNamed(workspace: Workspace, services: readonly ServiceConfig[], name: string): ServiceConfig {
@@ -22,7 +22,7 @@ export function findOnlyService(workspace: Workspace, services: readonly Service
   const counts = (service: ServiceConfig): boolean =>
     applicationRoots(workspace).includes(service.root) ||
     !PROJECT_FILES.some((name) => workspace.read(joinPath(service.root, name)) !== null) ||
-    findCodeFile(workspace, service, 'store') !== null;
+    hasTableCode(workspace, service, 'outbox');
   const [only = null, other] = services.length > 1 ? services.filter(counts) : services;
   return other === undefined ? only : null;
 }

@@ -17,6 +17,7 @@ import { canImportOutbox } from '../workspace/libraries.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { findScopes } from '../rewrite/typescript/trace/other-scopes.js';
 import { choosePool } from '../rewrite/typescript/trace/pool-choice.js';
+import { isRuntimeFile } from '../workspace/layout.js';
 
 interface Project {
   readonly workspace: Workspace;
@@ -60,7 +61,9 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   return {
     changes: toChanges(project.workspace, result.edits),
     libraryFiles: () =>
-      sharing.pool === null ? [] : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox)),
+      sharing.pool === null
+        ? []
+        : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox) && !isRuntimeFile(service, file)),
     sharedPool: sharing.pool,
     notes: notesOn(code, sharing.pool),
   };

@@ -6,9 +6,17 @@ import { linesAround, parse } from '../editing/edits.js';
 const ENLIST_FILE = /\/enlist(?:\.[jt]s)?['"]\)?;?$/;
 
 /** Returns the text of a file without its calls of the generated `enlist`, and without the import if nothing else uses that. */
-export function removeEnlist(file: string, text: string): string {
+export function removeEnlist(
+  file: string,
+  text: string,
+  isOfEntry: (specifier: string) => boolean = () => false,
+): string {
   const source = parse(file, text);
-  const loads = source.statements.filter((each) => isLoad(each) && ENLIST_FILE.test(each.getText()));
+  const fromEntry = source.statements.filter(
+    (each) =>
+      isLoad(each) && /\benlist\b/.test(namesOf(each)) && isOfEntry(/['"](.*)['"]/.exec(each.getText())?.[1] ?? ''),
+  );
+  const loads = [...fromEntry, ...source.statements.filter((each) => isLoad(each) && ENLIST_FILE.test(each.getText()))];
   if (loads.length === 0) return text;
   const edits: Edit[] = [];
   const remove = (start: number, end: number): number => edits.push({ file, start, end, text: '' });
@@ -30,6 +38,10 @@ export function removeEnlist(file: string, text: string): string {
   for (const load of isUsed ? [] : loads.filter((each) => !/\bas\b|[{,]\s*(?!enlist\b)\w|:/.test(namesOf(each)))) {
     const { start, end } = linesAround(text, { start: load.getStart(), end: load.end });
     remove(start, end);
+  }
+  for (const load of isUsed ? [] : fromEntry) {
+    const among = /(?<=[{,]\s*)enlist,\s*(?=\w)|,\s*enlist(?=,?\s*\})/.exec(load.getText());
+    if (among !== null) remove(load.getStart() + among.index, load.getStart() + among.index + among[0].length);
   }
   return applyEdits(text, edits);
 }

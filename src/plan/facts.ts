@@ -6,7 +6,7 @@ import { createsTable, migrationsIn } from '../migrations/existing.js';
 import { createsCollection } from '../migrations/mongodb.js';
 import type { MigrationSource } from '../migrations/tool.js';
 import type { TableRole } from '../schema/tables.js';
-import { extensionOf, findCodeFile, outboxLanguage } from '../templates/language.js';
+import { extensionOf, outboxLanguage } from '../templates/language.js';
 import { hasSymfonyCode, hasSymfonyRelay } from '../templates/symfony/application.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
@@ -19,6 +19,7 @@ import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
+import { hasTableCode } from '../templates/table-code.js';
 
 /** What the code of a service shows of one table. */
 export interface TableFacts {
@@ -96,8 +97,8 @@ export function factsOf({
   return {
     services: services.map((service) => ({
       config: service,
-      outbox: tableFacts(workspace, config, { service, role: 'outbox', file: 'store' }),
-      inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox' }),
+      outbox: tableFacts(workspace, config, { service, role: 'outbox' }),
+      inbox: tableFacts(workspace, config, { service, role: 'inbox' }),
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay:
@@ -139,7 +140,7 @@ function consumerIn(workspace: Workspace, { file, span }: Subscriber): string | 
 function tableFacts(
   workspace: Workspace,
   { tables }: Config,
-  { service, role, file }: { readonly service: ServiceConfig; readonly role: TableRole; readonly file: string },
+  { service, role }: { readonly service: ServiceConfig; readonly role: TableRole },
 ): TableFacts {
   const directory = withMigrations(service, workspace).migrations?.directory;
   const sources = directory === undefined ? [] : migrationsIn(workspace, directory);
@@ -148,9 +149,7 @@ function tableFacts(
       ? findCollectionScript(workspace, service, tables[role])
       : sources.find((source) => createsTable(source, tables[role]));
   const hasCode =
-    service.orm === 'doctrine'
-      ? hasSymfonyCode(workspace, service, role)
-      : findCodeFile(workspace, service, file) !== null;
+    service.orm === 'doctrine' ? hasSymfonyCode(workspace, service, role) : hasTableCode(workspace, service, role);
   return { migration: migration?.file ?? null, hasCode };
 }
 

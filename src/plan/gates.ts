@@ -20,6 +20,7 @@ import { distinctRoutes } from './missing-routes.js';
 import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
+import { missingTableCode } from '../templates/table-code.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */
@@ -100,7 +101,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? 'Outbox.php' : `store${known.extension ?? '.ts'}`}' is missing: run '${command}'.`,
+        `${known.config.orm === 'doctrine' ? `'${known.config.outbox}/Outbox.php' is missing` : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)

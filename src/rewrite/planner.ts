@@ -45,6 +45,7 @@ import { renderSnippet } from './typescript/captured/snippet.js';
 import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from './typescript/stacks/supported.js';
 import { isJoined } from '../workspace/joins.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
+import { withExplicitCode } from './typescript/generated-imports.js';
 
 /** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
@@ -324,7 +325,10 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
       context.service.orm === 'typeorm' &&
       !isJavaScript(file));
   const codemod = isForExplicit ? subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]) : undefined;
-  const explicit = codemod === undefined ? null : { codemod: codemod.id, result: codemod.plan(subscriber, context) };
+  const explicit =
+    codemod === undefined
+      ? null
+      : { codemod: codemod.id, result: withExplicitCode(codemod.plan(subscriber, context), context, 'inbox') };
   const isCapturedFirst = prefersCaptured(context);
   if (explicit !== null && !isCapturedFirst && (explicit.result.kind !== 'skip' || context.form === 'explicit'))
     return explicit;

@@ -2,9 +2,14 @@ import type { ServiceConfig } from '../core/config.js';
 import { shellWord } from '../core/invocation.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { readCodeFile } from './language.js';
+import { isExported } from '../workspace/entry.js';
 
 /** Whether the service can use `withOutbox`: it has the code, and its table has the column `delivery`. */
-export function hasScope(workspace: Pick<Workspace, 'read'>, service: Pick<ServiceConfig, 'outbox'>): boolean {
+export function hasScope(
+  workspace: Pick<Workspace, 'read'>,
+  service: Pick<ServiceConfig, 'outbox' | 'runtime'>,
+): boolean {
+  if (service.runtime !== undefined) return isExported(workspace, service, 'withOutbox');
   const scope = readCodeFile(workspace, service, 'scope') ?? '';
   // A scope that can serve `withInbox` is also written for a service with an older outbox, or with none.
   const servesInbox = scope.includes('runScope');

@@ -3,10 +3,12 @@ import type { NewFile } from '../core/outcome.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { inheritedVersion } from './compiler-settings.js';
+import type { Exported } from './entry.js';
 import { inLanguage } from './javascript/convert.js';
 import { placeWithImports } from './place.js';
 import { hasScopeFor } from './variants.js';
 import { sharedPoolOf } from '../workspace/shared-pools.js';
+import { inLayout, withoutExtension } from './layout.js';
 
 /** Whether `joinPool` is written for a service's stack. MikroORM 7 no longer runs on Knex. */
 export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
@@ -26,10 +28,18 @@ export function renderJoinFiles(
   const style = codeStyleOf(workspace, service);
   const files = placeWithImports({ service, tables, style }, [
     'join.ts',
-    'enlist.ts',
+    ...(service.runtime === undefined ? ['enlist.ts'] : []),
     ...(pool === null ? [] : ['join-shared.ts']),
   ]);
-  return inLanguage(pool === null ? files : withPoolName(files, pool), style);
+  return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style));
+}
+
+/** Returns the export of `joinPool`, if these files have it. */
+export function joinExports(code: readonly NewFile[]): readonly Exported[] {
+  const stem = ['join-shared', 'join'].find((name) =>
+    code.some(({ file }) => withoutExtension(file).endsWith(`/${name}`)),
+  );
+  return stem === undefined ? [] : [{ stem, names: ['joinPool'] }];
 }
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {

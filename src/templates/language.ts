@@ -1,9 +1,10 @@
 import type { ServiceConfig } from '../core/config.js';
-import { pathInLayout, type Layout } from '../workspace/layout.js';
+import { sharesRuntime, isRuntimeFile, pathInLayout, type Layout } from '../workspace/layout.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { isOfTests, joinPath } from '../workspace/paths.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
 import { whileUnchanged } from '../workspace/while-unchanged.js';
+import { findEntry } from '../workspace/entry.js';
 
 /** TypeScript, or JavaScript as ES modules or as CommonJS. */
 export type Language = 'ts' | 'esm' | 'cjs';
@@ -38,6 +39,13 @@ export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Pla
 
 /** Returns the path of a generated file such as `store` or `relay/rows`, in either language; null if it is missing. */
 export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
+  // A shared run time also holds what only the other services have.
+  if (sharesRuntime(service) && isRuntimeFile(service, pathInLayout(service, name))) {
+    const own = name.startsWith('relay/')
+      ? findCodeFile(workspace, service, 'relay/publishers')
+      : findEntry(workspace, service);
+    if (own === null) return null;
+  }
   return (
     ['ts', 'js'].map((end) => pathInLayout(service, `${name}.${end}`)).find((file) => workspace.read(file) !== null) ??
     null

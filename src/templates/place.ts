@@ -15,9 +15,11 @@ import { withTypedNulls } from './loose-nulls.js';
 import { forNode14 } from './node-14.js';
 import { withoutParameterProperties } from './parameter-properties.js';
 import { onlyRouteTypes } from './route-types.js';
+import { tableExports, type TableWishes } from './table-code.js';
 import { withTraceContext } from './trace-context.js';
 import { hasScopeFor, variantOf } from './variants.js';
 import { forOldTypeorm } from './old-typeorm.js';
+import { renderRuntimeNotes } from './runtime-notes.js';
 
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
 export interface TemplateFile {
@@ -65,14 +67,22 @@ export function renderOutboxFiles(
   service: ServiceConfig,
   tables: TablesConfig,
   style: CodeStyle,
-  { hasDelivery = true }: { readonly hasDelivery?: boolean } = {},
+  wishes: TableWishes = {},
 ): NewFile[] {
-  const names = [...outboxFiles, ...(hasDelivery && hasScopeFor(service) ? scopeFiles : [])];
+  const names =
+    service.runtime === undefined
+      ? [...outboxFiles, ...(wishes.hasDelivery !== false && hasScopeFor(service) ? scopeFiles : [])]
+      : ['routes.ts', ...tableExports(service, 'outbox', wishes).map(({ stem }) => `${stem}.ts`)];
   const files = placeWithImports({ service, tables, style }, names).map(({ file, content }) => ({
     file,
     content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
   }));
-  return inLayout(service, inLanguage(files, style));
+  return [...inLayout(service, inLanguage(files, style)), ...renderRuntimeNotes(service)];
+}
+
+/** Returns templates and all that they import, in the service's language and layout. */
+export function renderWithImports(surroundings: Surroundings, names: readonly string[]): NewFile[] {
+  return inLayout(surroundings.service, inLanguage(placeWithImports(surroundings, names), surroundings.style));
 }
 
 /** Places templates, named as in the outbox folder, and all that they import. The result is TypeScript. */
@@ -125,8 +135,15 @@ export function isShared(file: string): boolean {
 }
 
 /** The code of the subscribing side: the inbox guard. */
-export function renderInboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
-  return inLayout(service, inLanguage(placeWithImports({ service, tables, style }, inboxFiles), style));
+export function renderInboxFiles(
+  service: ServiceConfig,
+  tables: TablesConfig,
+  style: CodeStyle,
+  wishes: TableWishes = {},
+): NewFile[] {
+  const names =
+    service.runtime === undefined ? inboxFiles : tableExports(service, 'inbox', wishes).map(({ stem }) => `${stem}.ts`);
+  return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 
 /** One shipped TypeScript file, filled in for a service. Every replaced text is in the template as it stands, so it compiles there, too. */

@@ -6,6 +6,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { inLanguage } from './javascript/convert.js';
 import { adapt } from './place.js';
+import { inLayout } from './layout.js';
 
 /** An import from a file (relative to the project, with its extension) or a package. */
 export type RouteImport = {
@@ -63,7 +64,21 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
     '',
   ];
   const typed = { file: joinPath(folder, `${stem}.ts`), content: adapt(lines.join('\n'), style) };
-  return inLanguage([typed], style)[0] ?? typed;
+  return inLayout(service, inLanguage([typed], style))[0] ?? typed;
+}
+
+/** Returns the name of a route's file: `order-placed` for `order.placed`. */
+export function routeStem(type: string): string {
+  return wordsOf(type.slice(0, 255)).join('-').slice(0, 100) || 'event';
+}
+
+export function wordsOf(text: string): readonly string[] {
+  return (
+    text
+      .replace(/([a-z\d])([A-Z])/g, '$1 $2')
+      .toLowerCase()
+      .match(/[a-z\d]+/g) ?? []
+  );
 }
 
 /** An imported token is read late: its file may import this route, and then has not run yet. */

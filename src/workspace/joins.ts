@@ -1,11 +1,12 @@
 import type { ServiceConfig } from '../core/config.js';
 import { getOrMake, oncePerObject } from '../core/memo.js';
-import { isInFolder, isOfTests, joinPath } from './paths.js';
+import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { sharedPoolOf } from './shared-pools.js';
+import { pathInLayout } from './layout.js';
 
-type Service = Pick<ServiceConfig, 'root' | 'outbox'>;
+type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
 /** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
 const JOIN =
@@ -37,8 +38,10 @@ export function assumeJoined(workspace: Workspace, service: Service): void {
   knownOf(workspace).set(`${service.root} ${service.outbox}`, true);
 }
 
-export function hasJoinCode(workspace: Pick<Workspace, 'read'>, { outbox }: Pick<Service, 'outbox'>): boolean {
-  return ['join.ts', 'join.js'].some((name) => workspace.read(joinPath(outbox, name))?.includes('joinPool') === true);
+export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
+  return ['join.ts', 'join.js'].some(
+    (name) => workspace.read(pathInLayout(service, name))?.includes('joinPool') === true,
+  );
 }
 
 /** Returns the first place where a service opens a scope, or null. */
@@ -51,9 +54,15 @@ interface Use {
   readonly line: number;
 }
 
-function findUse(workspace: Workspace, { root, outbox }: Service, pattern: RegExp): Use | null {
+function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Service, pattern: RegExp): Use | null {
   for (const file of workspace.files()) {
-    if (!/\.[cm]?[jt]sx?$/.test(file) || !isInFolder(file, root) || isInFolder(file, outbox) || isOfTests(file))
+    if (
+      !/\.[cm]?[jt]sx?$/.test(file) ||
+      !isInFolder(file, root) ||
+      isInFolder(file, outbox) ||
+      isInFolder(file, runtime) ||
+      isOfTests(file)
+    )
       continue;
     const text = workspace.read(file) ?? '';
     const found = /joinPool|with(?:Out|In)box/.test(text) ? pattern.exec(text) : null;

@@ -49,7 +49,7 @@ export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceC
       ['ts', 'js'].some((extension) => workspace.read(joinPath(folder, `${name}.${extension}`)) !== null),
     );
   const isMoved = /"schemaVersion":\s*2\b/.test(workspace.read(joinPath(service.outbox, '.generated.json')) ?? '');
-  return service.runtime === undefined || (hasCode(service.outbox) && !isMoved) ? flat : { ...service, runtime };
+  return hasCode(service.outbox) && !isMoved ? flat : { ...service, runtime };
 }
 
 /** Returns the service as outboxify.json states it: a run time in the usual place is not named. */

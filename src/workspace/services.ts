@@ -18,7 +18,7 @@ import {
   type Detected,
 } from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
-import { withLayout, withoutUsualRuntime } from './layout.js';
+import { ownRuntime, sharesRuntime, withLayout, withoutUsualRuntime } from './layout.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
@@ -93,6 +93,13 @@ export function outboxFolders(workspace: Workspace, { services }: Config): reado
   return services.length > 0
     ? services.map(({ outbox }) => outbox)
     : findCandidates(workspace).map(({ root }) => outboxOf(workspace, root));
+}
+
+/** The outbox folders, and those in which a Node service's run time may lie. */
+export function generatedFolders(workspace: Workspace, config: Config): readonly string[] {
+  const outboxes = outboxFolders(workspace, config);
+  const shared = config.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []);
+  return [...outboxes, ...outboxes.map((outbox) => ownRuntime({ outbox })), ...new Set(shared)];
 }
 
 /** An outbox folder in the root stays there, because earlier versions did not look at the entry point. */
@@ -346,7 +353,23 @@ export function findGuesses(workspace: Workspace): readonly Guess[] {
   });
 }
 
-/** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or first include, a folder with the usual name, else the root. */
+const SOURCE_FOLDERS = ['src', 'server', 'backend', 'api'];
+const SIDE_FOLDERS =
+  /^(?:db|database|migrations?|seeds?|prisma|drizzle|scripts?|bin|tools|config|@?types|typings|tests?|spec|e2e|__\w+__)$/;
+
+/** Returns the top folders of a tsconfig's `include`, the application's first. One that has generated code keeps it. */
+function includedFolders(workspace: Workspace, root: string, globs: readonly string[]): readonly string[] {
+  const rank = (folder: string): number => {
+    if (workspace.read(joinPath(root, folder, 'outbox/.generated.json')) !== null) return 0;
+    return SOURCE_FOLDERS.includes(folder) ? 1 : SIDE_FOLDERS.test(folder) ? 3 : 2;
+  };
+  return globs
+    .map((glob) => glob.split('/')[0] ?? '')
+    .filter((folder) => /^\w[\w.-]*$/.test(folder))
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+/** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or include, a folder with the usual name, else the root. */
 export function sourceFolder(workspace: Workspace, root: string): string {
   const nest = toObject(parseLooseJson(workspace.read(joinPath(root, 'nest-cli.json')) ?? ''));
   const project = findNestProjects(workspace).find((item) => item.root === root);
@@ -354,11 +377,8 @@ export function sourceFolder(workspace: Workspace, root: string): string {
   const named = [
     nest['sourceRoot'],
     toObject(compiler['compilerOptions'])['rootDir'],
-    ...toStrings(compiler['include']).map((glob) => glob.split('/')[0]),
-    'src',
-    'server',
-    'backend',
-    'api',
+    ...includedFolders(workspace, root, toStrings(compiler['include'])),
+    ...SOURCE_FOLDERS,
   ];
   const inside = named
     .filter((folder): folder is string => typeof folder === 'string' && /^[\w./-]+$/.test(folder))

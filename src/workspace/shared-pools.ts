@@ -9,7 +9,7 @@ const poolsOf = oncePerObject((workspace: Workspace) => {
   const pools = new Map<string, string>();
   for (const file of workspace.files().filter((each) => /\/pool-registry\.[jt]s$/.test(each))) {
     const name = /\bpoolName =\s+['"](.*)['"]/.exec(workspace.read(file) ?? '')?.[1];
-    if (name !== undefined) pools.set(joinPath(file, '..'), name);
+    if (name !== undefined) pools.set(joinPath(file, '..').replace(/\/runtime$/, ''), name);
   }
   return pools;
 });

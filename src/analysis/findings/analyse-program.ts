@@ -7,7 +7,7 @@ import type { ScanResult, SkippedFile } from '../../core/report.js';
 import type { Frontend } from '../../ir/frontend.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
-import { outboxFolders } from '../../workspace/services.js';
+import { generatedFolders } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
@@ -75,7 +75,7 @@ export function analyseProgram({
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
 }): ProgramAnalysis {
-  const outboxes = [...outboxFolders(workspace, config), ...libraryOutboxes(workspace)];
+  const outboxes = [...generatedFolders(workspace, config), ...libraryOutboxes(workspace)];
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));

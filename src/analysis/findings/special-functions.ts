@@ -72,7 +72,9 @@ export function specialFunctions({
   config.writers.forEach((wrapper, index) => add(wrapper, `writers[${index}]`, (name) => ({ kind: 'write', name })));
   // A folder of the project's own may have the outbox's name, and some of its file names.
   const withScopes = outboxes.filter((outbox) =>
-    ['ts', 'js'].some((extension) => program.files.has(posix.join(outbox, `enlist.${extension}`))),
+    ['enlist', 'scope-transaction', 'join-shared'].some((name) =>
+      ['ts', 'js'].some((extension) => program.files.has(posix.join(outbox, `${name}.${extension}`))),
+    ),
   );
   return {
     isScopeRuntime: (file) =>

@@ -17,6 +17,7 @@ import { createsTable } from '../../migrations/existing.js';
 import { hasSymfonyCode } from '../../templates/symfony/application.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { hasTableCode } from '../../templates/table-code.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
 export async function checkTables(
@@ -31,11 +32,11 @@ export async function checkTables(
   const read = (file: string): string | null =>
     service === null ? null : readCodeFile(context.workspace, service, file);
   const isDue = (role: TableRole): boolean =>
-    service?.orm === 'doctrine' && isDueInPhp(context.workspace, service, role, tables[role]);
-  const used: readonly TableRole[] = [
-    ...(read('store') !== null || isDue('outbox') ? ['outbox' as const] : []),
-    ...(read('inbox') !== null || isDue('inbox') ? ['inbox' as const] : []),
-  ];
+    service !== null &&
+    (service.orm === 'doctrine'
+      ? isDueInPhp(context.workspace, service, role, tables[role])
+      : hasTableCode(context.workspace, service, role));
+  const used = (['outbox', 'inbox'] as const).filter(isDue);
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
   if (isMongodb(url)) {
     if (options.probe === true)

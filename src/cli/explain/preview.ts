@@ -3,7 +3,6 @@ import type { Config, ServiceConfig } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
-import { codeFile, findCodeFile } from '../../templates/language.js';
 import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
 import { hasSymfonyCode } from '../../templates/symfony/application.js';
 import { hasCodeFor } from '../../templates/variants.js';
@@ -14,6 +13,9 @@ import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
+import { planEntry } from '../../templates/entry.js';
+import { tableExports, hasTableCode, missingTableCode } from '../../templates/table-code.js';
+import { outboxLanguage, extensionOf } from '../../templates/language.js';
 
 /** What the next rewrite of a finding's handler would do. */
 export interface Preview extends RewriteVerdict {
@@ -40,7 +42,7 @@ export async function createPreview(
   const withNodeCode = await addNodeCode(
     workspace,
     { ...config, services: reachedServices(services, analysis) },
-    'store',
+    'outbox',
   );
   const { workspace: withOutbox, obstacles } = await addSymfonyCode(withNodeCode, complete, 'outbox');
   const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete, onProgress }, toVerify);
@@ -65,9 +67,7 @@ export async function createPreview(
     );
     if (!service) return planned;
     const isOfPhp = isPhp(finding.handler.file);
-    const hasCode = isOfPhp
-      ? hasSymfonyCode(workspace, service, 'outbox')
-      : findCodeFile(workspace, service, 'store') !== null;
+    const hasCode = isOfPhp ? hasSymfonyCode(workspace, service, 'outbox') : hasTableCode(workspace, service, 'outbox');
     const stops =
       (isOfPhp && !needsNoOutbox ? obstacles.get(service) : undefined) ??
       (planned.possible ? failures.get(keyOf(finding)) : undefined);
@@ -81,8 +81,10 @@ export async function createPreview(
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
-    const missing = isOfPhp ? `${service.outbox}/Outbox.php` : codeFile(workspace, service, 'store');
-    const message = `'${missing}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
+    const missing = isOfPhp
+      ? `'${service.outbox}/Outbox.php' is missing`
+      : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
+    const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
@@ -141,8 +143,7 @@ export async function createInboxPreview(
     const stops = service !== null && isPhp(subscriber.file) ? obstacles.get(service) : undefined;
     if (stops !== undefined) return { possible: false, reasons: stops };
     const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
-    if (service === null || service.orm === 'doctrine' || findCodeFile(workspace, service, 'inbox') !== null)
-      return planned;
+    if (service === null || service.orm === 'doctrine' || hasTableCode(workspace, service, 'inbox')) return planned;
     return withCompiler(planned, planCompiler(workspace, service));
   };
 }
@@ -164,11 +165,11 @@ interface WithCode {
 }
 
 async function addAllCode(workspace: Workspace, config: Config): Promise<WithCode> {
-  return addCode((await addCode(workspace, config, 'store')).workspace, config, 'inbox');
+  return addCode((await addCode(workspace, config, 'outbox')).workspace, config, 'inbox');
 }
 
-async function addCode(workspace: Workspace, config: Config, file: 'store' | 'inbox'): Promise<WithCode> {
-  return addSymfonyCode(await addNodeCode(workspace, config, file), config, file === 'store' ? 'outbox' : 'inbox');
+async function addCode(workspace: Workspace, config: Config, role: 'outbox' | 'inbox'): Promise<WithCode> {
+  return addSymfonyCode(await addNodeCode(workspace, config, role), config, role);
 }
 
 async function addSymfonyCode(workspace: Workspace, config: Config, role: 'outbox' | 'inbox'): Promise<WithCode> {
@@ -190,18 +191,19 @@ async function addSymfonyCode(workspace: Workspace, config: Config, role: 'outbo
 async function addNodeCode(
   workspace: Workspace,
   { services, tables }: Config,
-  file: 'store' | 'inbox',
+  role: 'outbox' | 'inbox',
 ): Promise<Workspace> {
-  const missing = services.filter(
-    ({ orm, outbox }) => hasCodeFor({ orm }) && findCodeFile(workspace, { outbox }, file) === null,
-  );
+  const missing = services.filter((service) => hasCodeFor(service) && !hasTableCode(workspace, service, role));
   if (missing.length === 0) return workspace;
   const [{ renderInboxFiles, renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
     import('../../templates/place.js'),
     import('../../templates/code-style.js'),
   ]);
   const files = missing.flatMap((service) =>
-    (file === 'store' ? renderOutboxFiles : renderInboxFiles)(service, tables, codeStyleOf(workspace, service)),
+    (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)(service, tables, codeStyleOf(workspace, service)),
   );
-  return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
+  const texts = new Map<string, string | null>(files.map(({ file, content }) => [file, content]));
+  for (const service of missing)
+    for (const { file, after } of planEntry(workspace, service, tableExports(service, role))) texts.set(file, after);
+  return overlay(workspace, texts);
 }

@@ -15,10 +15,11 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../templates/old-typeorm.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
-  { workspace, config, service, role }: MigrationRequest,
+  { workspace, config, service, role, isManual = false }: MigrationRequest,
   {
     dialect,
     hasDelivery,
@@ -45,8 +46,8 @@ export function codeBeside(
     return renderSymfonyFiles({ workspace, service, tables, wiring: planWiring(workspace, service).files }, role);
   const [stack, style] = [{ ...service, database: dialect }, codeStyleOf(workspace, service)];
   return role === 'outbox'
-    ? renderOutboxFiles(stack, tables, style, { hasDelivery })
-    : renderInboxFiles(stack, tables, style);
+    ? renderOutboxFiles(stack, tables, style, { hasDelivery, isManual })
+    : renderInboxFiles(stack, tables, style, { isManual });
 }
 
 /** Returns why a PHP service gets the table without the code, as the end of a sentence; null if it gets both. */
@@ -101,12 +102,12 @@ export function withNewNames(workspace: Pick<Workspace, 'read'>, change: Change)
 }
 
 /** Code that a rewrite or a person has changed since is in the way as well: it may not be what the migration needs. */
-export function inTheWay(workspace: Workspace, { file, before, after }: Change): Reason[] {
+export function inTheWay({ workspace, service }: MigrationRequest, { file, before, after }: Change): Reason[] {
   const present = before === null ? workspace.read(file) : null;
   if (
     present === null ||
     present.replaceAll('\r\n', '\n') === after ||
-    (isShared(file) && exportsAll(present, after ?? ''))
+    ((isShared(file) || isRuntimeFile(service, file)) && exportsAll(present, after ?? ''))
   )
     return [];
   return [

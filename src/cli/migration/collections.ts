@@ -13,13 +13,13 @@ import {
 import { scriptStyle } from '../../migrations/script.js';
 import { tableName } from '../../schema/identifiers.js';
 import type { TableRole } from '../../schema/tables.js';
-import { findCodeFile } from '../../templates/language.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { MigrationOptions } from '../options.js';
 import { codeBeside, inTheWay, withNewNames } from './code.js';
 import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { hasTableCode } from '../../templates/table-code.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {
@@ -87,7 +87,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
   // A document needs no migration for one more field.
   const isThere =
     found?.files.some((source) => createsCollection(source, tables[role])) === true ||
-    (isUpgrade && findCodeFile(workspace, service, 'store') !== null);
+    (isUpgrade && hasTableCode(workspace, service, 'outbox'));
   const through = service.orm === 'mongoose' ? service.orm : 'mongodb';
   const written = isThere
     ? []
@@ -111,7 +111,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
   return {
     refusals: [
       ...(isUpgrade ? refusedUpgrade(request, null) : []),
-      ...(isThere ? [] : changes.flatMap((change) => inTheWay(workspace, change))),
+      ...(isThere ? [] : changes.flatMap((change) => inTheWay(request, change))),
     ],
     changes: changes.filter(isNew),
     followUps: [

@@ -8,13 +8,13 @@ import type { NewTable } from '../../schema/create.js';
 import { deliveryColumn } from '../../schema/tables.js';
 import { addition } from '../../schema/upgrade/columns.js';
 import { hasScope, upgradeCommand } from '../../templates/delivery.js';
-import { findCodeFile } from '../../templates/language.js';
 import { hasScopeFor } from '../../templates/variants.js';
 import type { MigrationRequest } from './plan.js';
+import { hasTableCode } from '../../templates/table-code.js';
 
 /** Whether the service has a store that was written for a table without the column `delivery`. */
 export function hasOlderCode({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): boolean {
-  return findCodeFile(workspace, service, 'store') !== null && !hasScope(workspace, service);
+  return hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service);
 }
 
 /** Whether a table has the column. Of one that is not known, the text of the migrations tells. */

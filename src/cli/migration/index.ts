@@ -23,8 +23,10 @@ import { saveChanges } from '../git/save.js';
 import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
 import { findOnlyService, nameOne, serviceNamed } from '../service.js';
+import { withChanges } from '../join.js';
 import { recordFiles } from '../update/record.js';
 import { assertForCollections } from './collections.js';
+import { withEntry } from './entry.js';
 import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
 import { withJoin } from './join.js';
@@ -32,6 +34,7 @@ import { planMigration, type MigrationPlan, type MigrationRequest } from './plan
 import { checkSymfonyCode } from './symfony.js';
 import { withSlots } from './route-slots.js';
 import { withOrmDependency } from './orm-dependency.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -62,9 +65,10 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     live: live?.table ?? null,
     isConcurrent: options.concurrently === true,
     isUpgrade: options.upgrade === true,
+    isManual: options.manual === true,
   };
   const planned = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
-  const plan = withOrmDependency(request, await withJoin(context, request, planned));
+  const plan = withOrmDependency(request, await withEntry(context, request, await withJoin(context, request, planned)));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
   const code = await withExistingCode(
     request,
@@ -159,10 +163,15 @@ function withTests({ workspace, config, service, role }: MigrationRequest, plan:
 /** Later templates are merged with what the service makes of this code. */
 async function recordCode(
   { workspace, config: { tables }, service }: MigrationRequest,
-  { code, database }: MigrationPlan,
+  { code, changes, database }: MigrationPlan,
 ): Promise<GeneratedCode | null> {
   if (code.length === 0) return null;
-  return recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables });
+  // A table's new name is put into the run time that is there.
+  const renamed = withChanges(
+    workspace,
+    changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file)),
+  );
+  return recordFiles(renamed, { ...service, database }, { files: await formatNewFiles(workspace, code), tables });
 }
 
 /** The schema is that of both tables: a new one would make every command look for those that are there where they are not. */
@@ -274,13 +283,13 @@ function printReasons(reasons: readonly Reason[], print: (text: string) => void)
 function nextSteps(
   table: MigrationOptions['table'],
   { command, followUps, code: files }: MigrationPlan,
-  { orm, outbox }: ServiceConfig,
+  { orm, outbox, runtime }: ServiceConfig,
 ): string {
   const check = "'outboxify check --db <url>'";
   if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}, then ${check}.`;
   if (table === 'inbox') return `Next: ${command}, ${check}, then 'outboxify inbox <subscriber>'.`;
   // Without withOutbox, the codemods are written for TypeORM.
   if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
-    return `Next: ${command}, ${check}, then call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts.`;
+    return `Next: ${command}, ${check}, then call 'store' of ${outbox}${runtime === undefined ? '/store.ts' : ''} in the transaction that saves, and name the type in routes.ts.`;
   return `Next: ${command}, ${check}, then 'outboxify rewrite <handler> --to dual-publish'.`;
 }

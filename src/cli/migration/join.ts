@@ -4,6 +4,7 @@ import { findCodeFile } from '../../templates/language.js';
 import type { CommandContext } from '../context.js';
 import { chain, prepareJoin, withChanges } from '../join.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 
 /** The first set-up of a service joins its pool, unless the service is to use the explicit form. */
 export async function withJoin(
@@ -21,13 +22,15 @@ export async function withJoin(
   const context = { workspace: withChanges(workspace, edited), config, out };
   const { changes, code, obstacle, notes = [] } = await prepareJoin(context, service, config.tables);
   const more = code.filter(({ file }) => !generated.has(file));
-  const taken = more.find(({ file }) => workspace.read(file) !== null);
+  const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
   if (obstacle !== null || taken !== undefined) {
     const why = obstacle ?? `'${taken?.file ?? ''}' exists`;
     const message = `The pool of '${service.name}' is not joined: ${why}. Rewrites will wrap each query in 'enlist'. To join it by hand, run '${joinCommand(service)}'.`;
     return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
   }
-  const added = more.map(({ file, content }) => ({ file, before: null, after: content }));
+  const added = more
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(({ file, content }) => ({ file, before: null, after: content }));
   return {
     ...plan,
     changes: chain([...plan.changes, ...added], changes),

@@ -11,7 +11,6 @@ import { isLive, type LiveTable, type MissingTable } from '../../schema/live.js'
 import { rotationOf } from '../../schema/partitions.js';
 import type { Dialect, TableRole } from '../../schema/tables.js';
 import { hasScope } from '../../templates/delivery.js';
-import { findCodeFile } from '../../templates/language.js';
 import { hasScopeFor } from '../../templates/variants.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -22,6 +21,7 @@ import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, up
 import { refusedOptions } from './refusals.js';
 import { chooseStack } from './stack.js';
 import { planUpgrade } from './upgrade.js';
+import { hasTableCode } from '../../templates/table-code.js';
 
 export interface MigrationRequest {
   readonly workspace: Workspace;
@@ -42,6 +42,8 @@ export interface MigrationRequest {
   readonly isConcurrent: boolean;
   /** Whether an older outbox gets the column `delivery` and the code that uses it. */
   readonly isUpgrade?: boolean;
+  /** Whether the functions of the explicit form are wanted. */
+  readonly isManual?: boolean;
 }
 
 export interface MigrationPlan {
@@ -85,7 +87,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   if (notUpgradable.length > 0) return refused(...notUpgradable);
   const isOlder = role === 'outbox' && hasOlderCode(request);
   // Code without a migration: the table is made in another way, such as `db push`.
-  const isMade = present.kind !== 'gone' || (isUpgrade && findCodeFile(workspace, service, 'store') !== null);
+  const isMade = present.kind !== 'gone' || (isUpgrade && hasTableCode(workspace, service, 'outbox'));
   const hasColumn = [present, inMigrations].some((table) => hasDeliveryColumn(table, tables[role], found.files));
   const hasDelivery = isUpgrade || (!isOlder && (!isMade || hasColumn || hasScope(workspace, service)));
 
@@ -138,7 +140,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     refusals: [
       ...(upgrade === null ? changes : written)
         .filter((change) => service.orm !== 'doctrine' || !files.includes(change)) // see checkSymfonyCode
-        .flatMap((change) => inTheWay(workspace, change)),
+        .flatMap((change) => inTheWay(request, change)),
       ...model.refusals,
     ],
     changes: changes.filter(isNew),

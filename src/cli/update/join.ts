@@ -2,13 +2,15 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin } from '../../templates/join.js';
+import { canJoin, joinExports } from '../../templates/join.js';
 import { readCodeFile } from '../../templates/language.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, prepareJoin, removeEnlistCalls, withChanges } from '../join.js';
 import type { UpdatePlan } from './plan.js';
 import { recordFiles } from './record.js';
+import { planEntry } from '../../templates/entry.js';
+import { joinPath } from '../../workspace/paths.js';
 
 /** What `joinPool` needs of files that an older version may have written, and that `update` could not merge. */
 const needs = { scope: 'hasCommittedEarly', rows: 'forgetDelivery', enlist: 'joins', 'with-inbox': 'recordInScope' };
@@ -39,7 +41,8 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
     missing.map(({ file, content }) => ({ file, before: null, after: content })),
   );
   const { files } = recordFiles(workspace, service, { files: await formatNewFiles(workspace, missing), tables });
-  const joined = [...added, ...changes];
+  const called = [...added, ...changes];
+  const joined = chain(called, planEntry(withChanges(workspace, called), service, joinExports(code)));
   const removals =
     obstacle === null
       ? await removeEnlistCalls({ ...context, workspace: withChanges(workspace, joined) }, service)
@@ -51,7 +54,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
       ...plan.generated,
       files: new Map(
         [...files]
-          .filter(([name]) => missing.some(({ file }) => file === `${service.outbox}/${name}`))
+          .filter(([name]) => missing.some(({ file }) => file === joinPath(service.outbox, name)))
           .concat([...plan.generated.files]),
       ),
     },
@@ -63,7 +66,7 @@ function toJoinByHand(service: ServiceConfig, obstacle: string): Reason {
   const why = obstacle.replace(/^./, (first) => first.toUpperCase());
   return notJoined(
     service,
-    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}/join' where it is made, and run '${joinCommand(service)}' again.`,
+    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}${service.runtime === undefined ? '/join' : ''}' where it is made, and run '${joinCommand(service)}' again.`,
   );
 }
 

@@ -15,7 +15,7 @@ import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../../tem
 import { renderRelayFiles } from '../../templates/relay-files.js';
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
-import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
+import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '../../templates/support-files.js';
 import {
   renderSymfonyFiles,
   renderSymfonyIntegration,
@@ -73,13 +73,16 @@ export function renderAgain(
           content: textOf(name),
         }));
   });
-  const rendered = [
-    ...tests,
+  const flat = (): readonly NewFile[] => [
     ...renderPresentBuses(workspace, service, tables),
     ...renderPresentInboxScope(workspace, service, tables),
     ...(has('join') ? renderJoinFiles(workspace, service, tables) : []),
     ...(has('store') ? renderOutboxFiles(service, tables, style, { hasDelivery }) : []),
     ...(has('inbox') ? renderInboxFiles(service, tables, style) : []),
+  ];
+  const rendered = [
+    ...tests,
+    ...(service.runtime === undefined ? flat() : renderUsedRuntime(workspace, service, tables, files.keys())),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))
       ? [...renderRelayFiles(service, tables, relay), ...renderDeploymentFiles(workspace, service)]
       : []),

@@ -57,6 +57,8 @@ export function recordUndo(workspace: Workspace, subject: UndoSubject, changes: 
 }
 
 export function toUndoFile({ file, before, after }: Change): UndoFile {
+  // A new script is deleted by its hash; a patch would only repeat its text.
+  if (before === null && /\.[jt]s$/.test(file)) return { file, before, afterHash: hash(after ?? ''), patch: '' };
   const patch = createTwoFilesPatch(file, file, after ?? '', before ?? '', undefined, undefined, { context: 3 });
   return { file, before, afterHash: hash(after ?? ''), patch };
 }
@@ -115,7 +117,7 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
 /** The rewrites of the project that are recorded. Throws on a record that can't be read. */
 export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
   return listFolder(workspace.root, folder)
-    .filter((file) => file.endsWith('.json'))
+    .filter((file) => file.endsWith('.json') && workspace.read(file) !== null)
     .map((path) => readRecord(workspace.read(path), path));
 }
 

@@ -150,6 +150,6 @@ function planScope(state: ScopeState): PlannedScope {
   const events = planEvents(state, modes);
   edits.needFunction(span.fn, 'withOutbox');
   edits.loadForLibraries(span.fn, steps);
-  for (const { route } of events) edits.need(span.fn, route.name, `routes/${route.stem}`);
+  for (const event of events) edits.needRoute(span.fn, event);
   return { events, needs, onError: checkCatches(state) };
 }

@@ -2,7 +2,7 @@ import { isForOutbox, type Finding, type Subscriber } from '../../../core/findin
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findCodeFile, readCodeFile } from '../../../templates/language.js';
+import { readCodeFile } from '../../../templates/language.js';
 import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
 import { findMessageType } from '../trace/message-type.js';
 import { guarded, refuse } from '../../engine/refusal.js';
@@ -32,6 +32,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
+import { hasTableCode } from '../../../templates/table-code.js';
 
 /** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
 export const inboxScope = {
@@ -167,7 +168,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
       'no-data-source',
       `'${name}' (${file}:${line}) has to ask the inbox before its work, and cannot get at the database there. Export the connection from a module of its own.`,
     );
-  if (findCodeFile(context.workspace, context.service, 'inbox') === null)
+  if (!hasTableCode(context.workspace, context.service, 'inbox'))
     verdict.refuse(
       'no-inbox',
       `'${context.service.outbox}' has no inbox code yet. Run 'outboxify migration inbox --write'.`,
@@ -180,7 +181,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   if (events.length > 0 && verdict.reasons.length === 0) checkOutbox(context, verdict);
   edits.need(span.fn, 'withInbox', 'with-inbox');
   if (events.length > 0) edits.needFunction(span.fn, 'withOutbox');
-  for (const { route } of events) edits.need(span.fn, route.name, `routes/${route.stem}`);
+  for (const event of events) edits.needRoute(span.fn, event);
   edits.loadForLibraries(span.fn, steps);
   if (verdict.reasons.length > 0 || verdict.questions.length > 0 || delivery === null || database === null)
     return blocked();

@@ -3,7 +3,7 @@ import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { routesIn } from '../../../templates/captured-routes.js';
 import { readCodeFile } from '../../../templates/language.js';
-import { renderRouteFile, type NewRoute } from '../../../templates/route-file.js';
+import { renderRouteFile, routeStem, wordsOf, type NewRoute } from '../../../templates/route-file.js';
 import { readRoutes } from '../../../templates/routes.js';
 import type { Verdict } from '../../engine/verdict.js';
 import type { PlanState, SendMode } from '../rules/plan-state.js';
@@ -142,18 +142,9 @@ function toRoute(address: Address, suffix: string): NewRoute {
   return {
     ...address,
     name: `${/^\d/.test(camel) ? 'event' : ''}${camel}Route`,
-    stem: [base.join('-').slice(0, 100), ...wordsOf(suffix)].join('-'),
+    stem: [routeStem(address.type), ...wordsOf(suffix)].join('-'),
     type: `${address.type.slice(0, 255 - suffix.length)}${suffix}`,
   };
-}
-
-function wordsOf(text: string): readonly string[] {
-  return (
-    text
-      .replace(/([a-z\d])([A-Z])/g, '$1 $2')
-      .toLowerCase()
-      .match(/[a-z\d]+/g) ?? []
-  );
 }
 
 function fits(route: NewRoute, { file, content }: NewFile, text: string): boolean {

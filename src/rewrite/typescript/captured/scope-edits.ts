@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../../core/config.js';
 import type { Edit } from '../../../core/edit.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { findCodeFile, outboxLanguage, readCodeFile } from '../../../templates/language.js';
+import { codeFile, findCodeFile, outboxLanguage, readCodeFile } from '../../../templates/language.js';
 import { renderLibraryFiles } from '../../../templates/library.js';
 import type { RouteImport } from '../../../templates/route-file.js';
 import { renderSupportFiles } from '../../../templates/support-files.js';
@@ -18,12 +18,17 @@ import { oncePerView, type Code } from '../trace/code.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../workspace/libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
 import type { Verdict } from '../../engine/verdict.js';
+import { entryFile, canExportRoute, type Exported } from '../../../templates/entry.js';
+import type { ScopeEvent } from './routes.js';
 import { olderCodeNote } from './send-notes.js';
 import type { PlanState, SendMode, SpanEdits } from '../rules/plan-state.js';
 import { getOrMake } from '../../../core/memo.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { importOf } from '../trace/client-source.js';
+import { isRuntimeFile } from '../../../workspace/layout.js';
+import { isExported } from '../../../workspace/entry.js';
+import { generatedSpecifier, entryEdits } from '../generated-imports.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
@@ -54,6 +59,8 @@ export class ScopeEdits implements SpanEdits {
   private readonly used = new Map<string, { readonly owner: ServiceConfig; readonly stems: Set<string> }>();
   /** For each file, the specifiers of generated files that it has to load even if it uses none of their names. */
   private readonly loads = new Map<string, Set<string>>();
+  /** What the service's entry has to export. */
+  private readonly exported: Exported[] = [];
 
   constructor(
     private readonly code: Code,
@@ -143,25 +150,32 @@ export class ScopeEdits implements SpanEdits {
     this.need(at, name, EXPORTED_BY[name]);
   }
 
+  needRoute(at: ts.Node, { route: { name, stem }, file }: Pick<ScopeEvent, 'route' | 'file'>): void {
+    const { workspace, service } = this.code.context;
+    const planned =
+      file === null ? this.exported.some(({ names }) => names.includes(name)) : canExportRoute(file.content);
+    this.need(at, name, `routes/${stem}`, !planned && !isExported(workspace, service, name));
+  }
+
   /** Imports a name from a file of the outbox folder, given without extension. A shared library gets a folder of its own. */
-  need(at: ts.Node, name: string, stem: string): void {
+  need(at: ts.Node, name: string, stem: string, isDirect = false): void {
     if (!this.isNew(at, `${name} from ${stem}`)) return;
+    const present = importOf(this.code, at.getSourceFile(), name);
+    const from = present !== null && 'file' in present && this.code.isGenerated(present.file) ? present.file : null;
     const declared = findVariable(at, name);
-    if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
+    const isImport =
+      from !== null &&
+      declared !== null &&
+      ts.findAncestor(declared, ts.isBlock) === undefined &&
+      !ts.findAncestor(declared, ts.isParameter);
+    if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     const isForwarded = !/^with(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);
     // A library with scopes of its own has two generated folders, and either one's function serves both.
-    const present = isForwarded ? importOf(this.code, at.getSourceFile(), name) : null;
-    if (
-      present !== null &&
-      'file' in present &&
-      this.code.isGenerated(present.file) &&
-      !isInFolder(present.file, owner.outbox)
-    )
-      return;
+    if (isForwarded && from !== null && !isInFolder(from, owner.outbox)) return;
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
@@ -176,7 +190,16 @@ export class ScopeEdits implements SpanEdits {
         'no-outbox',
         `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
       );
-    this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+    if (owner.runtime === undefined) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+    if (
+      from !== null &&
+      (present?.exported ?? name) === name &&
+      (isRuntimeFile(owner, from) || [entryFile(workspace, owner), codeFile(workspace, owner, stem)].includes(from))
+    )
+      return;
+    if (!isDirect) this.exported.push({ stem, names: [name] });
+    const target = isDirect ? codeFile(workspace, owner, stem) : entryFile(workspace, owner);
+    this.set.need(fileOf(at), name, generatedSpecifier(this.code.project, at.getSourceFile(), fileOf(at), target));
   }
 
   /** Imports something of the project or of a package into the file of a node. */
@@ -240,11 +263,20 @@ export class ScopeEdits implements SpanEdits {
     }
     finishEdits(this.set);
     for (const [file, loaded] of loads) addLoads(this.set, file, loaded);
-    return this.set.all();
+    const { workspace, service } = this.code.context;
+    return [...this.set.all(), ...entryEdits(workspace, service, this.exported)];
   }
 
   /** Makes the file of a node load a generated file of the service. */
   load(at: ts.Node, stem: string): void {
+    const { service } = this.code.context;
+    // The file has a scope, so it imports the entry, and that loads all that it exports.
+    if (service.runtime !== undefined) {
+      if (stem === 'join-shared') return;
+      getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
+      this.exported.push({ stem, names: [stem] });
+      return;
+    }
     getOrMake(this.loads, fileOf(at), () => new Set()).add(this.specifier(at, this.code.context.service, stem));
   }
 

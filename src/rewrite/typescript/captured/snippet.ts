@@ -1,16 +1,23 @@
 import { findEventName } from '../../../core/finding.js';
+import { shellWord } from '../../../core/invocation.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import { isExported } from '../../../workspace/entry.js';
 
 /** Returns the code to write by hand for a handler that cannot be rewritten. */
 export function renderSnippet(
   [{ handler, publish, writes }]: HandlerFindings,
-  { service, event }: CodemodContext,
+  { workspace, service, event }: CodemodContext,
 ): string {
   const type = (event ?? findEventName(publish) ?? 'event-name').replace(/['\\]/g, '\\$&');
   const places = [...new Set(writes.map(({ file, line }) => `${file}:${line}`))];
   const aggregate = (writes[0]?.target ?? 'Aggregate').replace(/\W/g, '');
   return [
     `// In ${handler.name}. inTransaction, integrationEvent, store and noteSend are in ${service.outbox}/.`,
+    ...(service.runtime === undefined || isExported(workspace, service, 'inTransaction')
+      ? []
+      : [
+          `// To add them there, run: outboxify migration outbox --service ${shellWord(service.name)} --manual --write`,
+        ]),
     'const event = await inTransaction(database, async (transaction) => {',
     `  // Run the writes on 'transaction': ${places.slice(0, 4).join(', ')}${places.length > 4 ? ', …' : ''}`,
     '  const event = integrationEvent(message);',

@@ -6,6 +6,7 @@ import { renderSupportFiles } from '../../../templates/support-files.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { findCall, lineOf, walk } from '../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../editing/project.js';
+import { pathInLayout } from '../../../workspace/layout.js';
 
 const ASSERTION = /^(?:await\s+)?(?:expect|verify|(?:\w+\.)?assert)\b|\.should\b/;
 /** These still hold without the publish. */
@@ -30,7 +31,7 @@ export function helpWithTests(
   if (places.length === 0) return { followUps: [], newFiles: [] };
   const hasDatabase = findCodeFile(workspace, service, 'database') !== null;
   const advice = hasDatabase
-    ? `Check the stored event instead, with 'storedEvents' of '${service.outbox}/stored-events'.`
+    ? `Check the stored event instead, with 'storedEvents' of '${pathInLayout(service, 'stored-events')}'.`
     : 'Check the row in the outbox instead.';
   return {
     followUps: [

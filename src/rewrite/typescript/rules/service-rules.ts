@@ -1,7 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { findOldDriver } from '../../../templates/compiler-settings.js';
 import { hasScope, upgradeCommand } from '../../../templates/delivery.js';
-import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
@@ -21,6 +20,7 @@ import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
 import { areOnJoinedPool, checkForeignScopes, checkRunners } from './pool-rules.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
+import { hasTableCode } from '../../../templates/table-code.js';
 
 /** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
 export function checkService(given: PlanState): void {
@@ -79,7 +79,7 @@ export function checkService(given: PlanState): void {
 
 export function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
   if (hasScope(workspace, service)) return;
-  if (findCodeFile(workspace, service, 'store') === null)
+  if (!hasTableCode(workspace, service, 'outbox'))
     verdict.refuse(
       'no-outbox',
       `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`,

@@ -10,6 +10,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { findCall, findFunction, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf, type Project } from '../../../editing/project.js';
 import { fileOf, rangeOf } from './trace.js';
+import { sharesRuntime } from '../../../workspace/layout.js';
 import { outboxesOnSamePool } from '../../../workspace/shared-pools.js';
 
 const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
@@ -84,6 +85,7 @@ export class Code {
     this.resolve = resolverOf(analysis);
     this.generatedFolders = [
       service.outbox,
+      ...context.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []),
       ...libraryOutboxes(workspace),
       ...outboxesOnSamePool(workspace, service),
     ].map((folder) => `${folder}/`);

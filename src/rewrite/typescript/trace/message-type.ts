@@ -26,6 +26,7 @@ function patternOf(decorator: ts.Expression): ts.Node | undefined {
 }
 
 function takesMessageType({ workspace, service }: CodemodContext): boolean {
+  if (service.runtime !== undefined) return true;
   const guard = findDeclaration(projectOf(workspace), `${service.outbox}/inbox.ts`, 'isFirstDelivery')?.node;
   return (
     guard !== undefined && ts.isFunctionDeclaration(guard) && guard.parameters[3]?.name.getText() === 'messageType'

@@ -5,6 +5,7 @@ import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Change } from '../../../workspace/sink.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
 import { projectOf } from '../../../editing/project.js';
+import { importsFile, undoEntry } from './entry.js';
 import { isWhole, locate, revert, toFileUndo, type FileUndo, type Part } from './file-undo.js';
 import { applyHunks, type Hunk } from '../../engine/hunks.js';
 import { placesInScopes, placesOfNotedSends } from './other-scopes.js';
@@ -24,6 +25,7 @@ import {
 } from '../../engine/undo-records.js';
 import { keepingWraps } from './wraps.js';
 import { isPhp } from '../../engine/languages.js';
+import { isEntry } from '../../../workspace/entry.js';
 
 /** Returns the hunk by which a part goes; null if it stays. */
 type Choice = (part: Part, undo: FileUndo) => Hunk | null;
@@ -122,7 +124,7 @@ function refuseWraps(file: string): never {
 
 function editedFiles({ files }: Pick<UndoRecord, 'files'>): readonly FileUndo[] {
   return files.flatMap(({ file, before, patch }) => {
-    if (before === null) return [];
+    if (before === null || isEntry(file, before)) return [];
     const after = textAfter(before, patch);
     if (after === null) throw changedSince(file, 'its undo record does not fit it');
     return toFileUndo({ file, before, after });
@@ -193,16 +195,27 @@ function isAsLeft(workspace: Workspace, files: readonly UndoFile[], file: string
   return files.some((each) => each.file === file && texts.map(hash).includes(each.afterHash));
 }
 
+/** Takes back the exports that a rewrite added to an entry, except those that something still uses. */
+function withoutNewExports(workspace: Workspace, { files }: UndoRecord, outcome: Outcome): Outcome {
+  const entry = files.find(({ file, before }) => isEntry(file, before) && workspace.read(file) !== null);
+  if (entry === undefined) return outcome;
+  const { text, isWhole: isDone } = undoEntry(overlay(workspace, outcome.texts), entry);
+  return {
+    texts: new Map([...outcome.texts, [entry.file, text]]),
+    rest: [...outcome.rest, ...(isDone ? [] : [entry])],
+  };
+}
+
 /** Deletes the files that a rewrite made, except those that something still imports. */
-function withoutNewFiles(workspace: Workspace, { files, stage }: UndoRecord, outcome: Outcome): Outcome {
+function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Outcome): Outcome {
+  const { files, stage } = record;
+  const outcome = withoutNewExports(workspace, record, reverted);
   const made = files.filter(({ file, before }) => before === null && workspace.read(file) !== null);
   const project = projectOf(overlay(workspace, outcome.texts));
   const importers = (target: string): readonly string[] =>
-    project.filesMentioning(target.replace(/^.*\/|\.\w+$/g, '')).filter((file) => {
-      const specifiers =
-        project.workspace.read(file)?.matchAll(/(?:\bfrom |\bimport |\b(?:require|import)\()['"]([^'"]+)['"]/g) ?? [];
-      return [...specifiers].some(([, specifier = '']) => project.resolve(specifier, file) === target);
-    });
+    project
+      .filesMentioning(target.replace(/^.*\/|\.\w+$/g, ''))
+      .filter((file) => importsFile(project.workspace, file, project.workspace.read(file) ?? '', target));
   const isEdited = (file: string): boolean => !isAsLeft(workspace, files, file);
   const gone = new Set(made.map(({ file }) => file).filter((file) => stage !== keptStage || !isEdited(file)));
   for (let size = -1; size !== gone.size;) {

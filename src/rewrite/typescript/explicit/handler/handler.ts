@@ -6,7 +6,7 @@ import type { CodemodResult } from '../../../../core/outcome.js';
 import type { Span } from '../../../../core/place.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { EditSet } from '../../../../editing/edits.js';
-import { finishEdits, specifierOf } from '../../../../editing/imports.js';
+import { finishEdits } from '../../../../editing/imports.js';
 import { projectOf } from '../../../../editing/project.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { isJavaScript } from '../../../engine/languages.js';
@@ -23,6 +23,10 @@ import { planSendNote, type SendNote } from '../message/note-send.js';
 import { readPublish, type PublishSite, type ReadPublishOptions } from '../message/publish.js';
 import { guardUnchangedBehind } from '../message/stability.js';
 import { addRoutes } from '../routes.js';
+import { withoutExtension } from '../../../../templates/layout.js';
+import { generatedSpecifier, withExplicitCode } from '../../generated-imports.js';
+import { hasTableCode, importedFile, missingTableCode } from '../../../../templates/table-code.js';
+import { outboxLanguage } from '../../../../templates/language.js';
 
 /** A call in the handler that leads to a write. */
 export interface HandlerWrite {
@@ -138,10 +142,10 @@ function guardCodemod(findings: HandlerFindings, { workspace, service }: Codemod
       'no-codemod',
       `A write of '${handler.name}' (${other.file}:${other.line}) goes through '${other.orm}', which no codemod knows. Store the event by hand, with 'store' in the transaction of the write.`,
     );
-  if (workspace.read(`${service.outbox}/store.ts`) === null)
+  if (!hasTableCode(workspace, service, 'outbox') || outboxLanguage(workspace, service) !== 'ts')
     refuse(
       'no-outbox',
-      `'${service.outbox}/store.ts' is missing: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
+      `${missingTableCode(service, 'outbox')}: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
     );
 }
 
@@ -218,19 +222,19 @@ export function finishHandler(
         `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
     );
   const followUps = [...notes, ...withoutId, ...new Set(events.flatMap(({ note }) => note.followUps))];
-  return { kind: 'edits', edits: finishEdits(code.edits), followUps };
+  return withExplicitCode({ kind: 'edits', edits: finishEdits(code.edits), followUps }, code.context, 'outbox');
 }
 
 /** Imports a function from a file of the service's outbox folder. */
 export function importGenerated(code: Subject & { readonly edits: EditSet }, name: string, module: string): void {
   const { edits, file, fn, context } = code;
   const project = projectOf(context.workspace);
-  const target = `${context.service.outbox}/${module}`;
+  const target = importedFile(context.workspace, context.service, withoutExtension(module));
   const bound = project.moduleOf(file, name);
   if ((bound === null || project.resolve(bound, file) !== target) && takenNames(fn).has(name))
     refuse(
       'name-taken',
       `'${name}' means something else in ${file}. Rename it there: the rewrite calls the outbox's '${name}'.`,
     );
-  edits.need(file, name, specifierOf(project, file, target, fn.getSourceFile()));
+  edits.need(file, name, generatedSpecifier(project, fn.getSourceFile(), file, target));
 }

@@ -10,6 +10,8 @@ import { findVaryingPart } from '../../captured/inbox/subscriptions.js';
 import { consumerOf } from '../../../engine/consumer.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
+import { hasTableCode, missingTableCode } from '../../../../templates/table-code.js';
+import { outboxLanguage } from '../../../../templates/language.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */
 export interface SubscriberCode extends EditedFunction {
@@ -66,10 +68,13 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
       'no-write',
       `No write to the database is found in '${name}' (${at}), so an inbox record would have nothing to commit with. If a second delivery does harm, make its effect idempotent by hand.`,
     );
-  if (context.workspace.read(`${context.service.outbox}/inbox.ts`) === null) {
+  if (
+    !hasTableCode(context.workspace, context.service, 'inbox') ||
+    outboxLanguage(context.workspace, context.service) !== 'ts'
+  ) {
     refuse(
       'no-inbox',
-      `'${context.service.outbox}/inbox.ts' is missing: there is no inbox to ask. Run 'outboxify migration inbox --write'.`,
+      `${missingTableCode(context.service, 'inbox')}: there is no inbox to ask. Run 'outboxify migration inbox --write'.`,
     );
   }
   const edits = new EditSet(context.workspace);

@@ -6,12 +6,13 @@ import type { CodemodContext } from '../../../engine/codemod.js';
 import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
-import { specifierOf } from '../../../../editing/imports.js';
 import { projectOf } from '../../../../editing/project.js';
 import { takenNames } from '../../../../editing/scope.js';
 import type { PublishSite } from './publish.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
+import { generatedSpecifier } from '../../generated-imports.js';
+import { importedFile } from '../../../../templates/table-code.js';
 
 export interface SendNote {
   /** The entity manager's property that holds its data source. Null: the send is not noted. */
@@ -25,7 +26,7 @@ export interface SendNote {
 export function planSendNote(edits: EditSet, site: PublishSite, context: CodemodContext): SendNote {
   const { workspace, service } = context;
   const { span, file, line } = site.finding.publish;
-  if (readCodeFile(workspace, service, 'store')?.includes('noteSendIn') !== true)
+  if (service.runtime === undefined && readCodeFile(workspace, service, 'store')?.includes('noteSendIn') !== true)
     return { dataSource: null, edit: null, followUps: [olderCodeNote(service.outbox)] };
   const isEditable = canImportOutbox(workspace, service, span.file) && !isJavaScript(span.file);
   const call = isEditable ? findCall(edits.open(span.file).source, span) : null;
@@ -42,7 +43,11 @@ export function planSendNote(edits: EditSet, site: PublishSite, context: Codemod
   const dataSource = /^\D*[1-9]/.test(project.dependency(service.root, 'typeorm') ?? '') ? 'dataSource' : 'connection';
   if (isNoteSend(unwrap(client))) return { dataSource, edit: null, followUps: [] };
   const source = client.getSourceFile();
-  edits.need(span.file, 'noteSend', specifierOf(project, span.file, `${service.outbox}/legacy-send.ts`, source));
+  edits.need(
+    span.file,
+    'noteSend',
+    generatedSpecifier(project, source, span.file, importedFile(workspace, service, 'legacy-send')),
+  );
   const edit = { file: span.file, start: client.getStart(), end: client.end, text: `noteSend(${client.getText()})` };
   if (span.file === site.finding.handler.file && span.start === site.call.getStart() && span.end === site.call.end)
     return { dataSource, edit, followUps: [] };
@@ -51,14 +56,16 @@ export function planSendNote(edits: EditSet, site: PublishSite, context: Codemod
 }
 
 /** Returns the receiver of a library's method, if a call around it would not change what the expression means. */
-function clientOf(call: ts.CallExpression, file: string, { workspace }: CodemodContext): ts.Expression | null {
+function clientOf(call: ts.CallExpression, file: string, { workspace, service }: CodemodContext): ts.Expression | null {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return null;
   const receiver = callee.expression;
   // The note belongs on the real client, inside the `capture` of an earlier rewrite.
   const isCaptured = ts.isCallExpression(receiver) && receiver.expression.getText() === 'capture';
   const client = (isCaptured ? receiver.arguments[1] : undefined) ?? receiver;
-  const isOurs = /\/legacy-send(?:\.[jt]s)?$/.test(projectOf(workspace).moduleOf(file, 'noteSend') ?? '');
+  const project = projectOf(workspace);
+  const bound = project.moduleOf(file, 'noteSend');
+  const isOurs = bound !== null && project.resolve(bound, file) === importedFile(workspace, service, 'legacy-send');
   const isUnsafe =
     client.kind === ts.SyntaxKind.SuperKeyword ||
     (callee.questionDotToken === undefined && ts.isOptionalChain(client)) ||

@@ -1,0 +1,29 @@
+import { findEventName, isForOutbox } from '../../core/finding.js';
+import { planEntry, withRouteSection } from '../../templates/entry.js';
+import { joinExports } from '../../templates/join.js';
+import { routeStem } from '../../templates/route-file.js';
+import { hasTableCode, tableExports } from '../../templates/table-code.js';
+import type { CommandContext } from '../context.js';
+import { chain, withChanges } from '../join.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { findingsOfService } from './route-slots.js';
+
+/** Adds the exports of the planned code to the module that handlers import. */
+export async function withEntry(
+  context: CommandContext,
+  { workspace, service, role, isManual = false }: MigrationRequest,
+  plan: MigrationPlan,
+): Promise<MigrationPlan> {
+  if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
+  const hasDelivery = plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
+  const wanted = [...tableExports(service, role, { hasDelivery, isManual }), ...joinExports(plan.code)];
+  const [change] = planEntry(withChanges(workspace, plan.changes), service, wanted);
+  if (change?.after == null) return plan;
+  if (role === 'inbox' || hasTableCode(workspace, service, role))
+    return { ...plan, changes: chain(plan.changes, [change]) };
+  const events = (await findingsOfService(context, service))
+    .filter(isForOutbox)
+    .flatMap(({ publish }) => findEventName(publish) ?? []);
+  const after = withRouteSection(change.after, events.map(routeStem));
+  return { ...plan, changes: chain(plan.changes, [{ ...change, after }]) };
+}

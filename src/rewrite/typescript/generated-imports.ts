@@ -1,0 +1,45 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { Edit } from '../../core/edit.js';
+import type { CodemodResult } from '../../core/outcome.js';
+import type { ts } from '../../core/typescript.js';
+import { specifierOf } from '../../editing/imports.js';
+import type { Project } from '../../editing/project.js';
+import { isCommonJs } from '../../editing/requires.js';
+import type { TableRole } from '../../schema/tables.js';
+import { planEntry, type Exported } from '../../templates/entry.js';
+import { renderSupportFiles } from '../../templates/support-files.js';
+import { explicitExports } from '../../templates/table-code.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import type { CodemodContext } from '../engine/codemod.js';
+
+/** Returns the specifier of a generated file. That of an entry is its folder, where that resolves to it. */
+export function generatedSpecifier(project: Project, source: ts.SourceFile, from: string, target: string): string {
+  const full = specifierOf(project, from, target, source).replace(/\.js\.js$/, '.js');
+  const specifier = isCommonJs(source) ? full.replace(/\.js$/, '') : full;
+  const folder = target.replace(/\/index\.[jt]s$/, '');
+  const isHidden = ['ts', 'tsx', 'js', 'json'].some((end) => project.workspace.read(`${folder}.${end}`) !== null);
+  return isHidden ? specifier : specifier.replace(/(?<=\/.*\w)\/index$/, '');
+}
+
+/** Returns the edit that adds exports to a service's entry. The set-up writes one that is missing. */
+export function entryEdits(workspace: Workspace, service: ServiceConfig, wanted: readonly Exported[]): Edit[] {
+  return planEntry(workspace, service, wanted).flatMap(({ file, before, after }) =>
+    before === null || after === null ? [] : { file, start: 0, end: before.length, text: after },
+  );
+}
+
+/** The first rewrite in the explicit form brings that form's functions. */
+export function withExplicitCode(
+  result: CodemodResult,
+  { workspace, service, tables }: CodemodContext,
+  role: TableRole,
+): CodemodResult {
+  if (result.kind !== 'edits' || service.runtime === undefined) return result;
+  const wanted = explicitExports[role];
+  const files = renderSupportFiles(workspace, service, tables, ...wanted.map(({ stem }) => `${stem}.ts`));
+  return {
+    ...result,
+    edits: [...result.edits, ...entryEdits(workspace, service, wanted)],
+    newFiles: [...(result.newFiles ?? []), ...files],
+  };
+}

@@ -1,0 +1,43 @@
+import { projectOf } from '../../../editing/project.js';
+import { withoutExports } from '../../../templates/entry.js';
+import { exportsIn } from '../../../workspace/entry.js';
+import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
+import type { Workspace } from '../../../workspace/workspace.js';
+import { textAfter, undoRecords, type UndoFile } from '../../engine/undo-records.js';
+
+const SPECIFIER = /(?:\bfrom |\bimport |\b(?:require|import)\()['"]([^'"]+)['"]/g;
+
+/** Whether the text of a file imports another file. */
+export function importsFile(workspace: Workspace, file: string, text: string, target: string): boolean {
+  const { resolve } = projectOf(workspace);
+  return [...text.matchAll(SPECIFIER)].some(([, specifier = '']) => resolve(specifier, file) === target);
+}
+
+/** Returns an entry without the exports that a rewrite added and nothing uses, and whether that is all of them. */
+export function undoEntry(
+  workspace: Workspace,
+  { file, before, patch }: UndoFile,
+): { readonly text: string; readonly isWhole: boolean } {
+  const namesIn = (text: string | null): readonly string[] => exportsIn(text ?? '').flatMap(({ names }) => names);
+  const added = namesIn(textAfter(before ?? '', patch)).filter((name) => !namesIn(before).includes(name));
+  // A handler that returns from outbox-only imports again what it did at dual-publish.
+  const earlier = undoRecords(workspace)
+    .filter(({ stage }) => stage === 'outbox-only')
+    .flatMap(({ files }) => files);
+  const isUsed = (name: string): boolean => {
+    // A shared library reaches the service's `enlist` if that is loaded.
+    if (name === 'enlist' && libraryOutboxes(workspace).length > 0 && ['withOutbox', 'withInbox'].some(isUsed))
+      return true;
+    const present = projectOf(workspace)
+      .filesMentioning(name)
+      .map((each) => ({ file: each, before: workspace.read(each) }));
+    return [...present, ...earlier].some(
+      ({ file: user, before: text }) =>
+        text !== null && new RegExp(`\\b${name}\\b`).test(text) && importsFile(workspace, user, text, file),
+    );
+  };
+  const text = withoutExports(workspace.read(file) ?? '', ({ names }) =>
+    names.every((name) => added.includes(name) && !isUsed(name)),
+  );
+  return { text, isWhole: !namesIn(text).some((name) => added.includes(name)) };
+}
