@@ -8,8 +8,8 @@ const sizes = {
 
 export default tseslint.config(
   { ignores: ['dist/', 'fixtures/', 'coverage/', 'demo/'] },
-  // These two were written before bench/ and templates/ were linted.
-  { ignores: ['bench/faults/run.mjs', 'templates/outbox/relay/create-relay.ts'] },
+  // This one was written before bench/ was linted.
+  { ignores: ['bench/faults/run.mjs'] },
   js.configs.recommended,
   ...tseslint.configs.recommended,
   {

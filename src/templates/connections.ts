@@ -3,7 +3,7 @@ import type { CodeStyle } from './code-style.js';
 import { readTemplate } from './files.js';
 import type { PublisherLines } from './own-publishers.js';
 import { adapt } from './place.js';
-import { publishers, relayTransports, serves, settingsIn, type RelayTransport } from './publishers.js';
+import { entryOf, publishers, relayTransports, serves, settingsIn, type RelayTransport } from './publishers.js';
 
 const inRegion = "{ region: setting('AWS_REGION', 'eu-west-1') }";
 
@@ -23,19 +23,13 @@ export function connectionVariable(connection: string, transport: string): strin
 
 function constructionOf(name: RelayTransport, connection: string): string {
   const call = `new ${publishers[name].className}(`;
-  const usual =
-    readTemplate('outbox/relay/publishers.ts')
-      .split('\n')
-      .find((line) => line.includes(call)) ?? '';
+  const usual = entryOf(readTemplate('outbox/relay/publishers.ts'), publishers[name].className);
   const own = ownSettings[name];
   const prefix = connection
     .toUpperCase()
     .replace(/[^A-Z\d]+/g, '_')
     .replace(/^(?=\d)/, '_');
-  return (own === undefined ? usual.trim().replace(/,$/, '') : `${call}${own})`).replace(
-    "setting('",
-    `setting('${prefix}_`,
-  );
+  return (own === undefined ? usual.trim() : `${call}${own})`).replace("setting('", `setting('${prefix}_`);
 }
 
 /** What `publishers.ts` is written for. */

@@ -1,5 +1,5 @@
 import { ts } from '../core/typescript.js';
-import { publishers, publishersIn, type RelayTransport } from './publishers.js';
+import { entryOf, publishers, publishersIn, type RelayTransport } from './publishers.js';
 
 /** What a `publishers.ts` lacks, as it stands in one that is written afresh. */
 export interface PublisherLines {
@@ -13,9 +13,7 @@ export function linesOfPublishers(text: string, transports: readonly RelayTransp
     .filter((transport) => !publishersIn(text).includes(transport))
     .map((transport) => publishers[transport].className);
   const lines = fresh.split('\n');
-  const entries = missing
-    .flatMap((name) => lines.filter((line) => line.includes(`new ${name}(`)))
-    .map((line) => line.replace(/,$/, ''));
+  const entries = missing.map((name) => entryOf(fresh, name)).filter((entry) => entry !== '');
   const names = [
     ...missing,
     ...(entries.some((line) => line.includes('setting(')) && !/\bsetting\b/.test(text) ? ['setting'] : []),

@@ -92,15 +92,21 @@ export function publisherFiles(transports: readonly RelayTransport[]): readonly 
   return transports.map((transport) => publishers[transport].file);
 }
 
+/** Returns a publisher's entry in a fresh `publishers.ts`: indented, without its comma, on one line or several. */
+export function entryOf(text: string, className: string): string {
+  return new RegExp(String.raw`^([ \t]*)new ${className}\((?:.*\)|[^]*?^\1\}?\))(?=,?$)`, 'm').exec(text)?.[0] ?? '';
+}
+
 /** The text of `publishers.ts` with these alone. The template has each of them in lines of its own. */
 export function onlyPublishers(text: string, transports: readonly RelayTransport[]): string {
   const dropped = relayTransports
     .filter((transport) => !transports.includes(transport))
     .map((transport) => publishers[transport].className);
-  const kept = text
-    .split('\n')
-    .filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line)))
-    .join('\n');
+  const kept = dropped.reduce(
+    (rest, name) =>
+      rest.replace(`${entryOf(rest, name)},\n`, '').replace(new RegExp(`^import \\{ ${name} \\}.*\n`, 'm'), ''),
+    text,
+  );
   const used = kept.includes('(find),') ? kept : kept.replace('= (find) => [', '= () => [');
   return settingsIn(used).length > 0 ? used : used.replace(/^import \{ setting \}.*\n/m, '');
 }

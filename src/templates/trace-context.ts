@@ -1,7 +1,5 @@
 import type { TablesConfig } from '../core/config.js';
 
-const inHeaders = 'eventId: message.id, ...(message.traceparent ? { traceparent: message.traceparent } : {}) }';
-
 /**
  * What is stored outside a trace has an empty text: of null, Debezium makes a header without a value, and then KafkaJS refuses to send
  * the message on, to a queue of dead letters for one.
@@ -11,8 +9,10 @@ const stored = "traceparent: currentTraceparent() ?? ''";
 /** A captured row gets the trace context when its scope inserts it. */
 const inRows = [
   ['import type { OutboxRow }', "import { currentTraceparent } from './trace-context.js';\n$&"],
-  ['({ ...each,', `({ ${stored}, ...each,`],
+  ['    ...each,\n', `    ${stored},\n$&`],
 ] as const;
+
+const inValues = ['      payload,\n', '$&      traceparent,\n'] as const;
 
 /** How the templates change where the outbox keeps the trace context; `$&` is the text itself. */
 const changes: Readonly<Record<string, readonly (readonly [text: string, changed: string])[]>> = {
@@ -35,13 +35,14 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
     ['available_at, status)', 'available_at, status, traceparent)'],
     ["'pending'", '$&, ?'],
     [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
+    inValues,
   ],
   'outbox/rows.sqlite.ts': [
-    ...inRows,
+    inRows[0],
     ['available_at, status)', 'available_at, status, traceparent)'],
     ["'pending'", '$&, ?'],
     [' id, aggregateType, aggregateId, type, payload', `$&, traceparent = currentTraceparent() ?? ''`],
-    ['toBytes(id), aggregateType, aggregateId, type, payload', '$&, traceparent'],
+    inValues,
   ],
   'outbox/relay/publisher.ts': [
     [
@@ -63,7 +64,16 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
       'untraced(() => publishCaptured(route, { ...message, delivery: withTracedHeaders(route, deliveryOf(message), message.traceparent) }))',
     ],
   ],
-  'outbox/relay/nest-publisher.ts': [['eventId: message.id }', inHeaders]],
+  // A trace context that the publish itself has set stays.
+  'outbox/relay/nest-confirms.ts': ['...given?.headers', '...message.headers'].map((own) => [
+    `${own}, ...headers`,
+    `...headers, ${own}, eventId: headers['eventId']`,
+  ]),
+  'outbox/relay/nest-publisher.ts': [
+    ['sending, message.id', '$&, message.traceparent'],
+    ['    id: string,\n', '$&    traceparent: string | null,\n'],
+    ['headers: { eventId }', 'headers: { eventId, ...(traceparent ? { traceparent } : {}) }'],
+  ],
 };
 
 /** A template for an outbox with or without the trace context. */
@@ -73,5 +83,8 @@ export function withTraceContext(
   { traceparent }: Pick<TablesConfig, 'traceparent'>,
 ): string {
   if (traceparent !== true) return text;
-  return (changes[template] ?? []).reduce((changed, [from, to]) => changed.replaceAll(from, to), text);
+  return (changes[template] ?? []).reduce((changed, [from, to]) => {
+    if (!changed.includes(from)) throw new Error(`The template '${template}' does not contain '${from}'.`);
+    return changed.replaceAll(from, to);
+  }, text);
 }

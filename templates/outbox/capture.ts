@@ -49,16 +49,22 @@ export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
   if (frame === null || client === null || client === undefined) return client;
   const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
-  const get = (_: object, method: string) => (...args: unknown[]) =>
-    defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) => {
-      const result = onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent);
-      return bus.settle === undefined ? result : bus.settle(result);
-    });
+  const get =
+    (_: object, method: string) =>
+    (...args: unknown[]) =>
+      defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) => {
+        const result = onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent);
+        return bus.settle === undefined ? result : bus.settle(result);
+      });
   return new Proxy({}, { get }) as Client;
 }
 
 /** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
-export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call: ClientCall<Args>, send: (...args: Args) => Result): Result {
+export function captureCall<Args extends unknown[] | [], Result>(
+  bus: Bus,
+  call: ClientCall<Args>,
+  send: (...args: Args) => Result,
+): Result {
   const frame = frameFor(bus);
   if (frame === null) return send(...call.args);
   // The callback for a function of a package is nothing but its call, so it has that call's result.
@@ -89,7 +95,9 @@ function frameFor({ transport }: Bus): Frame | null {
   if (!options.events.some((route) => route.transport === transport)) return null;
   reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
   if (!scope.hasCommittedEarly)
-    console.error('outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.');
+    console.error(
+      'outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.',
+    );
   return null;
 }
 
@@ -101,13 +109,20 @@ function defer(frame: Frame, bus: Bus, call: ClientCall, send: Send): unknown {
   const routes = options.events.filter(({ transport }) => transport === bus.transport);
   const [fallback] = routes;
   try {
-    if (fallback === undefined) throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
+    if (fallback === undefined)
+      throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
     const { messages, args, result } = bus.read(call, newId);
     const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
     for (const row of rows) warnOfSharedId(frame, row);
     for (const row of rows) warnOfMissingId(row);
     const reportsSend = call.notesSend === true && reportsResult(call.method, args);
-    scope.deferred.push({ rows, mode: modeOf(frame, rows[0]?.type ?? fallback.type), frame, reportsSend, run: (onSent) => send(args, onSent) });
+    scope.deferred.push({
+      rows,
+      mode: modeOf(frame, rows[0]?.type ?? fallback.type),
+      frame,
+      reportsSend,
+      run: (onSent) => send(args, onSent),
+    });
     return result;
   } catch (error) {
     // Even if the publisher catches this, the write must not commit without its event.
@@ -125,22 +140,36 @@ function newId(): string {
 const warnedTypes = new Set<string>();
 
 /** The application's own `eventId` may be data, such as a concert, so it stays even where no header can carry the event's id. */
-function warnOfSharedId({ scope }: Frame, { id, type, payload, delivery }: OutboxRow & { readonly delivery: string }): void {
+function warnOfSharedId(
+  { scope }: Frame,
+  { id, type, payload, delivery }: OutboxRow & { readonly delivery: string },
+): void {
   if (warnedTypes.has(type) || payload.includes(id) || delivery.includes('"eventId"')) return;
   const { eventId } = Object(JSON.parse(payload)) as { readonly eventId?: unknown };
   if (!isUuid(eventId)) return;
   if (scope.eventIds.inBodies.has(eventId.toLowerCase())) {
     warnedTypes.add(type);
-    console.warn(`outbox: '${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`);
+    console.warn(
+      `outbox: '${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`,
+    );
   }
   scope.eventIds.inBodies.add(eventId.toLowerCase());
 }
 
 /** Only a JSON object can take the id, and not every bus has a header for it. */
 function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly delivery: string }): void {
-  if (warnedTypes.has(type) || /^\s*"?\s*\{/.test(payload) || payload.includes(id) || delivery.includes(id) || delivery.includes('"eventId"')) return;
+  if (
+    warnedTypes.has(type) ||
+    /^\s*"?\s*\{/.test(payload) ||
+    payload.includes(id) ||
+    delivery.includes(id) ||
+    delivery.includes('"eventId"')
+  )
+    return;
   warnedTypes.add(type);
-  console.warn(`outbox: '${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`);
+  console.warn(
+    `outbox: '${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`,
+  );
 }
 
 /** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
@@ -150,7 +179,12 @@ function postpone(frame: Frame, bus: Bus, call: ClientCall, send: Send): unknown
   const report = (error: unknown): void => {
     if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
   };
-  frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: () => send(hasCallback ? [...call.args.slice(0, -1), report] : call.args) });
+  frame.scope.deferred.push({
+    rows: [],
+    mode: 'caught',
+    frame,
+    run: () => send(hasCallback ? [...call.args.slice(0, -1), report] : call.args),
+  });
   try {
     return bus.read(call, newId).result;
   } catch {
@@ -165,7 +199,8 @@ function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delive
   const allowing = routes.filter((route) => allows(route, destination));
   // A type has a suffix if its event's name has another route.
   const named = (wanted: string | undefined): CapturedRoute | undefined =>
-    allowing.find(({ type }) => type === wanted) ?? allowing.find(({ type }) => type.replace(/\.[^.]*$/, '') === wanted);
+    allowing.find(({ type }) => type === wanted) ??
+    allowing.find(({ type }) => type.replace(/\.[^.]*$/, '') === wanted);
   return named(name) ?? named(destination) ?? allowing[0];
 }
 
@@ -173,7 +208,10 @@ function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMod
   return typeof send === 'string' ? send : (send[type] ?? 'awaited');
 }
 
-function toRow({ type }: CapturedRoute, { id, payload, delivery }: CapturedMessage): OutboxRow & { readonly delivery: string } {
+function toRow(
+  { type }: CapturedRoute,
+  { id, payload, delivery }: CapturedMessage,
+): OutboxRow & { readonly delivery: string } {
   const aggregateId = toAggregateId(delivery.key === undefined || delivery.key === '' ? id : delivery.key);
   return { id, aggregateType: type, aggregateId, type, payload, delivery: JSON.stringify(delivery) };
 }

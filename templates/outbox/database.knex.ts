@@ -13,18 +13,32 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction | Database, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Transaction | Database,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   // Knex has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
-  const raw: unknown = await transaction.raw(statement.replace(/\$\d+/g, '?'), (inOrder.length > 0 ? inOrder : [...values]) as Knex.RawBinding[]);
+  const raw: unknown = await transaction.raw(
+    statement.replace(/\$\d+/g, '?'),
+    (inOrder.length > 0 ? inOrder : [...values]) as Knex.RawBinding[],
+  );
   return toResult<Row>(raw);
 }
 
 /** PostgreSQL answers an object; MySQL a pair of rows or header, and fields; SQLite the rows. */
 function toResult<Row>(raw: unknown): Result<Row> {
-  const answer: unknown = Array.isArray(raw) && Array.isArray(raw[1]) || (Array.isArray(raw) && raw.length === 2 && raw[1] === undefined) ? raw[0] : raw;
+  const answer: unknown =
+    (Array.isArray(raw) && Array.isArray(raw[1])) || (Array.isArray(raw) && raw.length === 2 && raw[1] === undefined)
+      ? raw[0]
+      : raw;
   if (Array.isArray(answer)) return { rows: answer as Row[], affected: answer.length };
-  const { rows = [], rowCount, affectedRows } = answer as { readonly rows?: Row[]; readonly rowCount?: number; readonly affectedRows?: number };
+  const {
+    rows = [],
+    rowCount,
+    affectedRows,
+  } = answer as { readonly rows?: Row[]; readonly rowCount?: number; readonly affectedRows?: number };
   return { rows, affected: rowCount ?? affectedRows ?? 0 };
 }
 

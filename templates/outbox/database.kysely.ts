@@ -3,7 +3,11 @@ import type { Result } from './types.js';
 
 /** What the service reaches its database by: a Kysely, whatever its tables. */
 export interface Database extends Pick<Transaction, 'executeQuery'> {
-  transaction(): { setIsolationLevel(level: 'read committed'): { execute<T>(work: (transaction: Transaction) => Promise<T>): Promise<T> } };
+  transaction(): {
+    setIsolationLevel(level: 'read committed'): {
+      execute<T>(work: (transaction: Transaction) => Promise<T>): Promise<T>;
+    };
+  };
 }
 
 /** The handle of a transaction, as the code that saves the state has it, whatever its tables. */
@@ -15,7 +19,11 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Pick<Transaction, 'executeQuery'>, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Pick<Transaction, 'executeQuery'>,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   const { rows, numAffectedRows } = await transaction.executeQuery<Row>(CompiledQuery.raw(statement, [...values]));
   return { rows, affected: Number(numAffectedRows ?? 0) };
 }

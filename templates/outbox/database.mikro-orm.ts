@@ -13,10 +13,21 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database, without a flush. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Transaction,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   // MikroORM has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
-  const answer: unknown = await transaction.getConnection().execute(statement.replace(/\$\d+/g, '?'), inOrder.length > 0 ? inOrder : [...values], 'run', transaction.getTransactionContext());
+  const answer: unknown = await transaction
+    .getConnection()
+    .execute(
+      statement.replace(/\$\d+/g, '?'),
+      inOrder.length > 0 ? inOrder : [...values],
+      'run',
+      transaction.getTransactionContext(),
+    );
   if (Array.isArray(answer)) return { rows: answer as Row[], affected: answer.length };
   const { rows = [], affectedRows } = answer as { readonly rows?: Row[]; readonly affectedRows: number };
   return { rows, affected: affectedRows };

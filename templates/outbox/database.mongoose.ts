@@ -12,7 +12,10 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** A collection beside those of the models: in the database of the connection that began the session. */
-export function collectionOf<Fields extends mongo.Document>(transaction: Transaction, name: string): mongo.Collection<Fields> {
+export function collectionOf<Fields extends mongo.Document>(
+  transaction: Transaction,
+  name: string,
+): mongo.Collection<Fields> {
   // Every session has its client; the types of the driver do not tell.
   const { client } = transaction as unknown as { readonly client?: mongo.MongoClient };
   const connection = mongoose.connections.find((one) => one.getClient() === client);

@@ -16,9 +16,15 @@ export async function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction | Database, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Transaction | Database,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   const [answer] = await transaction.query(statement, [...values]);
-  return Array.isArray(answer) ? { rows: answer as Row[], affected: answer.length } : { rows: [], affected: answer.affectedRows };
+  return Array.isArray(answer)
+    ? { rows: answer as Row[], affected: answer.length }
+    : { rows: [], affected: answer.affectedRows };
 }
 
 /** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
@@ -32,7 +38,9 @@ export async function inTransaction<T>(database: Database, work: (transaction: T
     await connection.commit();
     return result;
   } catch (error) {
-    await connection.rollback().catch(() => { isUsable = false; });
+    await connection.rollback().catch(() => {
+      isUsable = false;
+    });
     throw error;
   } finally {
     if (isUsable) connection.release();

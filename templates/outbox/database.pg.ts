@@ -12,11 +12,18 @@ export async function isActive(transaction: Transaction): Promise<boolean> {
   const { getTransactionStatus } = transaction as { readonly getTransactionStatus?: () => string | null };
   if (getTransactionStatus !== undefined) return getTransactionStatus.call(transaction) === 'T';
   // Older clients do not tell, but the server does: it has savepoints in transactions only.
-  return transaction.query('SAVEPOINT outbox').then(() => true, () => false);
+  return transaction.query('SAVEPOINT outbox').then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction | Database, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Transaction | Database,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   const { rows, rowCount } = await transaction.query(statement, [...values]);
   return { rows: rows as Row[], affected: rowCount ?? 0 };
 }
@@ -32,7 +39,9 @@ export async function inTransaction<T>(database: Database, work: (transaction: T
     return result;
   } catch (error) {
     // A connection that can't even roll back is of no use to anybody.
-    await client.query('ROLLBACK').catch((reason: unknown) => { fault = reason instanceof Error ? reason : new Error(String(reason)); });
+    await client.query('ROLLBACK').catch((reason: unknown) => {
+      fault = reason instanceof Error ? reason : new Error(String(reason));
+    });
     throw error;
   } finally {
     client.release(fault);

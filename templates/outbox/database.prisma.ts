@@ -8,7 +8,10 @@ export interface Transaction {
 
 /** What the service reaches its database by: its `PrismaClient`. */
 export interface Database extends Transaction {
-  $transaction<T>(work: (transaction: Transaction) => Promise<T>, options?: { readonly isolationLevel?: 'ReadCommitted'; readonly timeout?: number }): Promise<T>;
+  $transaction<T>(
+    work: (transaction: Transaction) => Promise<T>,
+    options?: { readonly isolationLevel?: 'ReadCommitted'; readonly timeout?: number },
+  ): Promise<T>;
 }
 
 /** Longer than anything that is done in a transaction of its own: after this time Prisma rolls it back. */
@@ -20,8 +23,13 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
-  if (!/^\s*SELECT\b|\bRETURNING\b/i.test(statement)) return { rows: [], affected: await transaction.$executeRawUnsafe(statement, ...values) };
+export async function run<Row>(
+  transaction: Transaction,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
+  if (!/^\s*SELECT\b|\bRETURNING\b/i.test(statement))
+    return { rows: [], affected: await transaction.$executeRawUnsafe(statement, ...values) };
   const rows = await transaction.$queryRawUnsafe<readonly Row[]>(statement, ...values);
   return { rows, affected: rows.length };
 }
@@ -30,5 +38,8 @@ export async function run<Row>(transaction: Transaction, statement: string, valu
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   // Accelerate rejects a timeout above its own limit, so there the client's setting applies.
   const { _engineConfig: config } = database as { readonly _engineConfig?: { readonly accelerateUrl?: string } };
-  return database.$transaction(work, { isolationLevel: 'ReadCommitted', ...(config?.accelerateUrl === undefined ? { timeout: longestMs } : {}) });
+  return database.$transaction(work, {
+    isolationLevel: 'ReadCommitted',
+    ...(config?.accelerateUrl === undefined ? { timeout: longestMs } : {}),
+  });
 }

@@ -13,7 +13,11 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 }
 
 /** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
-export async function run<Row>(transaction: Transaction | Database, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
+export async function run<Row>(
+  transaction: Transaction | Database,
+  statement: string,
+  values: readonly unknown[] = [],
+): Promise<Result<Row>> {
   if ('manager' in transaction) {
     const rows: Row[] = await transaction.query(statement, [...values]);
     return { rows, affected: rows.length };

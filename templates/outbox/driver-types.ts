@@ -39,7 +39,11 @@ export interface Driver<Transaction = OwnTransaction> {
   /** A read does not begin the transaction; in doubt, a query is a write. A `transaction` gets a savepoint. */
   kindOf(query: Query): 'read' | 'write' | 'transaction';
   /** Commits when `work` resolves and rolls back when it rejects. Calls `work` once. */
-  transaction(owner: object, work: (transaction: Transaction) => Promise<void>, isReadCommitted?: boolean): PromiseLike<unknown>;
+  transaction(
+    owner: object,
+    work: (transaction: Transaction) => Promise<void>,
+    isReadCommitted?: boolean,
+  ): PromiseLike<unknown>;
   /** Runs a query in the transaction. */
   execute(query: Query, transaction: Transaction): unknown;
   /** Runs a query as it was written. Needed only if its arguments can be enlisted queries. */
@@ -103,7 +107,8 @@ export function commandOf(statement: unknown): 'begin' | 'commit' | 'rollBack' |
   if (/^\s*(?:commit|end)(?:\s+(?:work|transaction))?\s*;?\s*$/i.test(text)) return 'commit';
   if (/^\s*(?:rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i.test(text)) return 'rollBack';
   // Several statements in one string would end the scope's transaction.
-  if (/^\s*(?:begin|start\s+transaction)\b[\w\s,]*;/i.test(text)) throw unsupported('A script with its own BEGIN', 'Send its statements one by one.');
+  if (/^\s*(?:begin|start\s+transaction)\b[\w\s,]*;/i.test(text))
+    throw unsupported('A script with its own BEGIN', 'Send its statements one by one.');
   return null;
 }
 

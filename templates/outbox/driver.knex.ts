@@ -1,5 +1,14 @@
 import type { Knex } from 'knex';
-import { allArguments, hasMethod, lastStep, propertyOf, replay, type Driver, type Query, type Session } from './driver-types.js';
+import {
+  allArguments,
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  type Driver,
+  type Query,
+  type Session,
+} from './driver-types.js';
 
 /** The builder methods that cannot turn a SELECT into a write. */
 const reads = new RegExp(
@@ -12,7 +21,10 @@ const reads = new RegExp(
 export const driver: Driver<Knex.Transaction> = {
   isRoot: (target) => modelOf(target) !== null || isObjectionBuilder(target) || isPool(clientOf(target)),
   ownerOf(query) {
-    const given = allArguments(query).flatMap((each) => [each, propertyOf(each, 'transaction')]).filter(isKnex).pop();
+    const given = allArguments(query)
+      .flatMap((each) => [each, propertyOf(each, 'transaction')])
+      .filter(isKnex)
+      .pop();
     const client = clientOf(given ?? query.target);
     return isPool(client) ? client : null;
   },
@@ -23,14 +35,18 @@ export const driver: Driver<Knex.Transaction> = {
     return startsAsSelect(query.target) && query.steps.every(({ name }) => reads.test(name)) ? 'read' : 'write';
   },
   transaction(owner, work, isReadCommitted) {
-    const config = { userParams: propertyOf(propertyOf(owner, 'config'), 'userParams'), ...(isReadCommitted === true ? { isolationLevel: 'read committed' } : {}) };
+    const config = {
+      userParams: propertyOf(propertyOf(owner, 'config'), 'userParams'),
+      ...(isReadCommitted === true ? { isolationLevel: 'read committed' } : {}),
+    };
     return (owner as Knex.Client).transaction(work, config, null) as unknown as PromiseLike<unknown>;
   },
   execute,
   isMysql: (transaction) => propertyOf(propertyOf(transaction, 'client'), 'dialect') === 'mysql',
   control: (transaction, statement) => transaction.raw(statement),
   sessionFor(query) {
-    const isUnmanaged = lastStep(query).name === 'startTransaction' || (isTransaction(query) && callbackOf(query) === undefined);
+    const isUnmanaged =
+      lastStep(query).name === 'startTransaction' || (isTransaction(query) && callbackOf(query) === undefined);
     return isUnmanaged ? beginUnmanaged : null;
   },
 };
@@ -50,7 +66,9 @@ function isObjectionBuilder(value: unknown): value is ObjectionBuilder {
 }
 
 function modelOf(value: unknown): { knex(): unknown } | null {
-  const model = [value, propertyOf(value, 'constructor')].find((each) => propertyOf(each, 'isObjectionModelClass') === true);
+  const model = [value, propertyOf(value, 'constructor')].find(
+    (each) => propertyOf(each, 'isObjectionModelClass') === true,
+  );
   return (model as { knex(): unknown } | undefined) ?? null;
 }
 
@@ -72,7 +90,9 @@ function callbackOf(query: Query): ((transaction: Knex.Transaction) => unknown) 
 
 function startsAsSelect(target: object): boolean {
   if (isObjectionBuilder(target)) return target.isFind();
-  return isKnex(target) || modelOf(target) !== null || /^(?:select|first|pluck)$/.test(String(propertyOf(target, '_method')));
+  return (
+    isKnex(target) || modelOf(target) !== null || /^(?:select|first|pluck)$/.test(String(propertyOf(target, '_method')))
+  );
 }
 
 async function execute(query: Query, transaction: Knex.Transaction): Promise<unknown> {

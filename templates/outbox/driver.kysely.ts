@@ -22,12 +22,21 @@ export const driver: Driver<Transaction> = {
   },
   execute(query, transaction) {
     const { target, steps } = query;
-    const { name, args: [work] } = lastStep(query);
+    const {
+      name,
+      args: [work],
+    } = lastStep(query);
     if (isRaw(target)) return replay(target, [...steps.slice(0, -1), { name, args: [transaction] }]);
     const at = steps.findIndex((step) => step.name === 'transaction');
-    return at === -1 ? replay(transaction, steps) : (work as (transaction: unknown) => unknown)(replay(transaction, steps.slice(0, at)));
+    return at === -1
+      ? replay(transaction, steps)
+      : (work as (transaction: unknown) => unknown)(replay(transaction, steps.slice(0, at)));
   },
-  isMysql: (transaction) => propertyOf(replay(transaction, [{ name: 'getExecutor', args: [] }, { name: 'adapter' }]), 'supportsTransactionalDdl') === false,
+  isMysql: (transaction) =>
+    propertyOf(
+      replay(transaction, [{ name: 'getExecutor', args: [] }, { name: 'adapter' }]),
+      'supportsTransactionalDdl',
+    ) === false,
   control: (transaction, statement) => transaction.executeQuery(CompiledQuery.raw(statement)),
 };
 

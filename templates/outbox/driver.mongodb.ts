@@ -1,10 +1,33 @@
 import type { ClientSession, MongoClient } from 'mongodb';
-import { allArguments, hasMethod, lastStep, propertyOf, replay, unsupported, withOptions, type Driver } from './driver-types.js';
+import {
+  allArguments,
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  unsupported,
+  withOptions,
+  type Driver,
+} from './driver-types.js';
 
 /** The position of the options argument of each method of a collection. */
 const optionsIndexes: Readonly<Record<string, number>> = {
-  find: 1, findOne: 1, countDocuments: 1, distinct: 2, aggregate: 1, insertOne: 1, insertMany: 1, bulkWrite: 1,
-  updateOne: 2, updateMany: 2, replaceOne: 2, deleteOne: 1, deleteMany: 1, findOneAndUpdate: 2, findOneAndReplace: 2, findOneAndDelete: 1,
+  find: 1,
+  findOne: 1,
+  countDocuments: 1,
+  distinct: 2,
+  aggregate: 1,
+  insertOne: 1,
+  insertMany: 1,
+  bulkWrite: 1,
+  updateOne: 2,
+  updateMany: 2,
+  replaceOne: 2,
+  deleteOne: 1,
+  deleteMany: 1,
+  findOneAndUpdate: 2,
+  findOneAndReplace: 2,
+  findOneAndDelete: 1,
 };
 const cursors = /^(?:find|aggregate)$/;
 const cursorEnds = /^(?:toArray|next|tryNext|hasNext|forEach)$/;
@@ -17,25 +40,35 @@ export const driver: Driver<ClientSession> = {
     if (allArguments(query).some((each) => hasMethod(propertyOf(each, 'session'), 'inTransaction'))) return null;
     // MongoDB does not allow this command in a transaction.
     if (lastStep(query).name === 'estimatedDocumentCount') return null;
-    if (!steps.some(({ name }) => name in optionsIndexes)) throw unsupported(`MongoDB's '${lastStep(query).name}'`, 'Call it outside, or use a method of a collection.');
+    if (!steps.some(({ name }) => name in optionsIndexes))
+      throw unsupported(`MongoDB's '${lastStep(query).name}'`, 'Call it outside, or use a method of a collection.');
     return clientOf(target);
   },
   poolOf: clientOf,
   isEager(query) {
     const { name } = lastStep(query);
-    return query.steps.some((step) => cursors.test(step.name)) ? cursorEnds.test(name) : name !== 'db' && name !== 'collection';
+    return query.steps.some((step) => cursors.test(step.name))
+      ? cursorEnds.test(name)
+      : name !== 'db' && name !== 'collection';
   },
-  kindOf: ({ steps }) => (steps.some(({ name }) => /^(?:find|findOne|countDocuments|distinct)$/.test(name)) ? 'read' : 'write'),
+  kindOf: ({ steps }) =>
+    steps.some(({ name }) => /^(?:find|findOne|countDocuments|distinct)$/.test(name)) ? 'read' : 'write',
   transaction: (owner, work) => inTransaction(owner as MongoClient, work),
   execute({ target, steps }, session) {
     const at = steps.findIndex(({ name }) => name in optionsIndexes);
-    return replay(target, steps.map((step, index) => {
-      if (index !== at) return step;
-      // A transaction reads only from the primary, whatever the call prefers.
-      const args = withOptions(step.args ?? [], optionsIndexes[step.name] ?? 0, { session, readPreference: 'primary' });
-      // A filter or a pipeline that was left out has to be spelled out before the options.
-      return { name: step.name, args: args.map((each) => each ?? (step.name === 'aggregate' ? [] : {})) };
-    }));
+    return replay(
+      target,
+      steps.map((step, index) => {
+        if (index !== at) return step;
+        // A transaction reads only from the primary, whatever the call prefers.
+        const args = withOptions(step.args ?? [], optionsIndexes[step.name] ?? 0, {
+          session,
+          readPreference: 'primary',
+        });
+        // A filter or a pipeline that was left out has to be spelled out before the options.
+        return { name: step.name, args: args.map((each) => each ?? (step.name === 'aggregate' ? [] : {})) };
+      }),
+    );
   },
   survives: (error) => !/^Mongo(?:Server|BulkWrite|Network)/.test(String(propertyOf(error, 'name'))),
 };

@@ -1,11 +1,24 @@
 import type { Connection, Pool, PoolConnection } from 'mysql2/promise';
-import { commandOf, hasMethod, lastStep, propertyOf, replay, unsupported, type Driver, type Session } from './driver-types.js';
+import {
+  commandOf,
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  unsupported,
+  type Driver,
+  type Session,
+} from './driver-types.js';
 
 /** mysql2: a pool with promises. Every statement counts as a write, because a SELECT can call a function that writes. */
 export const driver: Driver<Connection> = {
   isRoot: (target) => isPool(target) || isSingleConnection(target),
   ownerOf({ target }) {
-    if (!isPool(target)) throw unsupported('A single mysql2 connection', "Other requests would run in this request's transaction. Use createPool().");
+    if (!isPool(target))
+      throw unsupported(
+        'A single mysql2 connection',
+        "Other requests would run in this request's transaction. Use createPool().",
+      );
     return corePoolOf(target);
   },
   isEager: (query) => lastStep(query).name !== 'promise',
@@ -16,7 +29,10 @@ export const driver: Driver<Connection> = {
   callbackValues: (result) => result as readonly unknown[],
   isMysql: () => true,
   control: (connection, statement) => connection.query(statement),
-  sessionFor: (query) => (lastStep(query).name === 'getConnection' ? (session) => Promise.resolve(connect(promisePoolOf(query.target), session)) : null),
+  sessionFor: (query) =>
+    lastStep(query).name === 'getConnection'
+      ? (session) => Promise.resolve(connect(promisePoolOf(query.target), session))
+      : null,
 };
 
 /** The pool with callbacks, which each `pool.promise()` wraps anew. */
@@ -37,7 +53,11 @@ function isSingleConnection(value: object): boolean {
   return hasMethod(core, 'beginTransaction') && hasMethod(core, 'promise') && !hasMethod(core, 'release');
 }
 
-async function inTransaction(pool: Pool, work: (connection: Connection) => Promise<void>, isReadCommitted: boolean): Promise<void> {
+async function inTransaction(
+  pool: Pool,
+  work: (connection: Connection) => Promise<void>,
+  isReadCommitted: boolean,
+): Promise<void> {
   const connection = await pool.getConnection();
   let isUsable = true;
   try {
@@ -57,16 +77,22 @@ async function inTransaction(pool: Pool, work: (connection: Connection) => Promi
 /** Returns a connection whose statements run in the scope's transaction. After the scope it takes a connection of its own. */
 function connect(pool: Pool, session: Session<Connection>): unknown {
   let own: Promise<PoolConnection> | undefined;
-  const sender = (name: string) => async (...args: unknown[]): Promise<unknown> => {
-    const send = async (connection: Connection): Promise<unknown> => await replay(connection, [{ name, args }]);
-    if (!session.isOpen() && !session.isInTransaction()) return send(await (own ??= pool.getConnection()));
-    const command = commandOf(args[0]);
-    if (command === null) return session.run(send);
-    await session[command]();
-    return [{ affectedRows: 0 }, undefined];
-  };
+  const sender =
+    (name: string) =>
+    async (...args: unknown[]): Promise<unknown> => {
+      const send = async (connection: Connection): Promise<unknown> => await replay(connection, [{ name, args }]);
+      if (!session.isOpen() && !session.isInTransaction()) return send(await (own ??= pool.getConnection()));
+      const command = commandOf(args[0]);
+      if (command === null) return session.run(send);
+      await session[command]();
+      return [{ affectedRows: 0 }, undefined];
+    };
   const query = sender('query');
-  const ender = (name: 'release' | 'destroy') => (): void => void own?.then((connection) => connection[name](), () => undefined);
+  const ender = (name: 'release' | 'destroy') => (): void =>
+    void own?.then(
+      (connection) => connection[name](),
+      () => undefined,
+    );
   return {
     query,
     execute: sender('execute'),

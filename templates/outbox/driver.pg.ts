@@ -1,11 +1,22 @@
 import type { ClientBase, Pool, PoolClient } from 'pg';
-import { commandOf, hasMethod, lastStep, propertyOf, replay, unsupported, type Driver, type Session } from './driver-types.js';
+import {
+  commandOf,
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  unsupported,
+  type Driver,
+  type Session,
+} from './driver-types.js';
 
 /** node-postgres: a pool. Every statement counts as a write, because a SELECT can call a function that writes. */
 export const driver: Driver<ClientBase> = {
-  isRoot: (target) => isPool(target) || (propertyOf(target, 'connectionParameters') !== undefined && !hasMethod(target, 'release')),
+  isRoot: (target) =>
+    isPool(target) || (propertyOf(target, 'connectionParameters') !== undefined && !hasMethod(target, 'release')),
   ownerOf({ target }) {
-    if (!isPool(target)) throw unsupported('A single pg Client', "Other requests would run in this request's transaction. Use a Pool.");
+    if (!isPool(target))
+      throw unsupported('A single pg Client', "Other requests would run in this request's transaction. Use a Pool.");
     return target;
   },
   isEager: () => true,
@@ -14,7 +25,8 @@ export const driver: Driver<ClientBase> = {
   execute: ({ steps }, client) => replay(client, steps),
   callbackValues: (result) => [result],
   control: (client, statement) => client.query(statement),
-  sessionFor: (query) => (lastStep(query).name === 'connect' ? (session) => connect(query.target as Pool, session) : null),
+  sessionFor: (query) =>
+    lastStep(query).name === 'connect' ? (session) => connect(query.target as Pool, session) : null,
 };
 
 function isPool(value: object): boolean {
@@ -51,7 +63,11 @@ async function connect(pool: Pool, session: Session<ClientBase>): Promise<unknow
     await session[command]();
     return { command: command.toUpperCase(), rowCount: null, rows: [], fields: [] };
   };
-  const release = (error?: Error | boolean): void => void own?.then((client) => client.release(error), () => undefined);
+  const release = (error?: Error | boolean): void =>
+    void own?.then(
+      (client) => client.release(error),
+      () => undefined,
+    );
   return session.run((client) => {
     const [escapeIdentifier, escapeLiteral] = [client.escapeIdentifier.bind(client), client.escapeLiteral.bind(client)];
     return Promise.resolve({ query, release, escapeIdentifier, escapeLiteral });

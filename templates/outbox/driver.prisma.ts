@@ -1,6 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Database, Transaction } from './database.prisma.js';
-import { hasMethod, lastStep, propertyOf, recordedQueries, replay, unsupported, type Driver, type Query } from './driver-types.js';
+import {
+  hasMethod,
+  lastStep,
+  propertyOf,
+  recordedQueries,
+  replay,
+  unsupported,
+  type Driver,
+  type Query,
+} from './driver-types.js';
 
 const reads = /^(?:find(?:Unique|First)(?:OrThrow)?|findMany|count|aggregate|groupBy)$/;
 
@@ -21,15 +30,20 @@ export const driver: Driver<Transaction> = {
     if (name === '$transaction') return 'transaction';
     return reads.test(name) ? 'read' : 'write';
   },
-  transaction: (owner, work, isReadCommitted) => (owner as Database).$transaction(work, { ...limitsOf(owner), ...(isReadCommitted === true ? { isolationLevel: 'ReadCommitted' as const } : {}) }),
+  transaction: (owner, work, isReadCommitted) =>
+    (owner as Database).$transaction(work, {
+      ...limitsOf(owner),
+      ...(isReadCommitted === true ? { isolationLevel: 'ReadCommitted' as const } : {}),
+    }),
   execute,
   executeOutside,
   isMysql: (transaction) => propertyOf(transaction, '_activeProvider') === 'mysql',
   // Prisma prepares every statement, and MySQL, unlike MariaDB, cannot prepare SAVEPOINT (error 1295).
-  control: (transaction, statement) => transaction.$executeRawUnsafe(statement).then(undefined, (error: unknown) => {
-    if (/\b1295\b/.test(String(error))) return false;
-    throw error;
-  }),
+  control: (transaction, statement) =>
+    transaction.$executeRawUnsafe(statement).then(undefined, (error: unknown) => {
+      if (/\b1295\b/.test(String(error))) return false;
+      throw error;
+    }),
 };
 
 /** Returns the name by which the client has a model, or null for a client. */
@@ -48,7 +62,11 @@ function isSameDatabase(one: object, other: object): boolean {
   // Its queries would be built anew on the transaction, with the wrong extensions.
   if ([one, other].some((client) => propertyOf(propertyOf(client, '_extensions'), 'head') !== undefined)) return false;
   const [mine, theirs] = [one, other].map(settingsOf);
-  return mine !== null && isDeepStrictEqual(mine, theirs) && isSameAdapter(configOf(one, 'adapter'), configOf(other, 'adapter'));
+  return (
+    mine !== null &&
+    isDeepStrictEqual(mine, theirs) &&
+    isSameAdapter(configOf(one, 'adapter'), configOf(other, 'adapter'))
+  );
 }
 
 function sharesEngine(one: object, other: object): boolean {
@@ -62,26 +80,39 @@ function configOf(client: object, name: string): unknown {
 /** Returns null for a version of Prisma that keeps them elsewhere. */
 function settingsOf(client: object): readonly unknown[] | null {
   if (configOf(client, 'inlineSchema') === undefined) return null;
-  return [propertyOf(client, '_globalOmit'), ...['inlineSchema', 'inlineDatasources', 'overrideDatasources', 'accelerateUrl'].map((name) => configOf(client, name))];
+  return [
+    propertyOf(client, '_globalOmit'),
+    ...['inlineSchema', 'inlineDatasources', 'overrideDatasources', 'accelerateUrl'].map((name) =>
+      configOf(client, name),
+    ),
+  ];
 }
 
 /** Some adapters, such as MariaDB's, hide their address. Two of those are two databases. */
 function isSameAdapter(one: unknown, other: unknown): boolean {
-  const [mine, theirs] = [one, other].map((adapter) => [propertyOf(adapter, 'config'), propertyOf(propertyOf(adapter, 'options'), 'schema')]);
+  const [mine, theirs] = [one, other].map((adapter) => [
+    propertyOf(adapter, 'config'),
+    propertyOf(propertyOf(adapter, 'options'), 'schema'),
+  ]);
   return one === other || (mine?.[0] !== undefined && isDeepStrictEqual(mine, theirs));
 }
 
 /** With Accelerate, the client's own `transactionOptions` can raise the limits. */
 export function limitsOf(client: object): typeof limits {
   const engine = String(propertyOf(propertyOf(client, '_engine'), 'name'));
-  if (configOf(client, 'accelerateUrl') === undefined && !/^(?:DataProxy|Accelerate)Engine$/.test(engine)) return limits;
-  const limit = (name: keyof typeof limits): number => Math.max(accelerateLimits[name], Number(propertyOf(configOf(client, 'transactionOptions'), name) ?? 0));
+  if (configOf(client, 'accelerateUrl') === undefined && !/^(?:DataProxy|Accelerate)Engine$/.test(engine))
+    return limits;
+  const limit = (name: keyof typeof limits): number =>
+    Math.max(accelerateLimits[name], Number(propertyOf(configOf(client, 'transactionOptions'), name) ?? 0));
   return { timeout: limit('timeout'), maxWait: limit('maxWait') };
 }
 
 /** `$transaction([…])` takes only Prisma's own promises, so its enlisted elements are built first. */
 function executeOutside(query: Query): unknown {
-  const { name, args: [work, ...rest] } = lastStep(query);
+  const {
+    name,
+    args: [work, ...rest],
+  } = lastStep(query);
   if (name !== '$transaction' || !Array.isArray(work)) return replay(query.target, query.steps);
   const built = work.map((each: object): unknown => {
     const recorded = recordedQueries.get(each);
@@ -91,8 +122,14 @@ function executeOutside(query: Query): unknown {
 }
 
 async function execute(query: Query, transaction: Transaction): Promise<unknown> {
-  const { name, args: [work] } = lastStep(query);
-  if (name === '$transaction') return Array.isArray(work) ? executeAll(work, transaction) : (work as (transaction: Transaction) => unknown)(transaction);
+  const {
+    name,
+    args: [work],
+  } = lastStep(query);
+  if (name === '$transaction')
+    return Array.isArray(work)
+      ? executeAll(work, transaction)
+      : (work as (transaction: Transaction) => unknown)(transaction);
   const { target, steps } = query;
   const model = modelNameOf(target);
   const isOwnClient = model === null && propertyOf(target, '_extensions') === propertyOf(transaction, '_extensions');
@@ -101,7 +138,8 @@ async function execute(query: Query, transaction: Transaction): Promise<unknown>
     console.error('outbox: a query goes to a second database, so it is not part of the transaction.');
     return await replay(target, steps);
   }
-  if (isOwnClient || !sharesEngine(clientOf(target), transaction)) return await replay(model === null ? transaction : propertyOf(transaction, model), steps);
+  if (isOwnClient || !sharesEngine(clientOf(target), transaction))
+    return await replay(model === null ? transaction : propertyOf(transaction, model), steps);
   // The transaction's client may lack the extensions of this one, so the query is built where it was written.
   const built = replay(target, steps);
   return hasMethod(built, 'requestTransaction') ? adopt(built, transaction) : built;
@@ -119,7 +157,12 @@ async function executeAll(queries: readonly unknown[], transaction: Transaction)
 /** Runs a query that was built on the client in the transaction, by the method that `$transaction([…])` uses. */
 async function adopt(query: unknown, transaction: Transaction): Promise<unknown> {
   if (!hasMethod(query, 'requestTransaction') || !hasMethod(transaction, '_createPrismaPromise'))
-    throw unsupported('This query', "Write it as 'enlist(prisma).model.method(…)', and do not await the elements of $transaction([…]).");
-  const id: unknown = await replay(transaction, [{ name: '_createPrismaPromise', args: [(own: unknown) => Promise.resolve(own)] }]);
+    throw unsupported(
+      'This query',
+      "Write it as 'enlist(prisma).model.method(…)', and do not await the elements of $transaction([…]).",
+    );
+  const id: unknown = await replay(transaction, [
+    { name: '_createPrismaPromise', args: [(own: unknown) => Promise.resolve(own)] },
+  ]);
   return replay(query, [{ name: 'requestTransaction', args: [id] }]);
 }

@@ -1,21 +1,49 @@
 import type { Sequelize, Transaction } from 'sequelize';
 import { inTransaction } from './database.sequelize.js';
-import { hasMethod, lastStep, propertyOf, replay, withOptions, type Driver, type Query, type Session } from './driver-types.js';
+import {
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  withOptions,
+  type Driver,
+  type Query,
+  type Session,
+} from './driver-types.js';
 
 type Indexes = Readonly<Record<string, number>>;
 
 /** The position of the options argument of each method. */
 const ofSequelize: Indexes = { query: 1, transaction: 0 };
 const ofModel: Indexes = {
-  findAll: 0, findOne: 0, findByPk: 1, findAndCountAll: 0, count: 0, aggregate: 2, max: 1, min: 1, sum: 1,
-  findOrBuild: 0, findOrCreate: 0, findCreateFind: 0, create: 1, bulkCreate: 1, upsert: 1, update: 1,
-  increment: 1, decrement: 1, destroy: 0, restore: 0, truncate: 0,
+  findAll: 0,
+  findOne: 0,
+  findByPk: 1,
+  findAndCountAll: 0,
+  count: 0,
+  aggregate: 2,
+  max: 1,
+  min: 1,
+  sum: 1,
+  findOrBuild: 0,
+  findOrCreate: 0,
+  findCreateFind: 0,
+  create: 1,
+  bulkCreate: 1,
+  upsert: 1,
+  update: 1,
+  increment: 1,
+  decrement: 1,
+  destroy: 0,
+  restore: 0,
+  truncate: 0,
 };
 const ofInstance: Indexes = { save: 0, reload: 0, update: 1, increment: 1, decrement: 1, destroy: 0, restore: 0 };
 /** The methods of sequelize-typescript, which take the association's name first. */
 const ofAssociation: Indexes = { $get: 1, $count: 1, $has: 2, $set: 2, $add: 2, $remove: 2, $create: 2 };
 
-const reads = /^(?:findAll|findOne|findByPk|findAndCountAll|findOrBuild|count|aggregate|max|min|sum|reload|\$get|\$count|\$has)$/;
+const reads =
+  /^(?:findAll|findOne|findByPk|findAndCountAll|findOrBuild|count|aggregate|max|min|sum|reload|\$get|\$count|\$has)$/;
 const factories = /^(?:scope|unscoped|schema|model|getRepository|build|set)$/;
 
 /** Sequelize: the Sequelize object, models and their instances. */
@@ -32,9 +60,11 @@ export const driver: Driver<Transaction> = {
     if (name === 'transaction') return 'transaction';
     return reads.test(name) || /^(?:get|count|has)/.test(accessorOf(query.target, name) ?? '') ? 'read' : 'write';
   },
-  transaction: (owner, work, isReadCommitted) => (isReadCommitted === true ? inTransaction(owner as Sequelize, work) : (owner as Sequelize).transaction(work)),
+  transaction: (owner, work, isReadCommitted) =>
+    isReadCommitted === true ? inTransaction(owner as Sequelize, work) : (owner as Sequelize).transaction(work),
   execute,
-  isMysql: (transaction) => /mysql|mariadb/.test(String(propertyOf(propertyOf(sequelizeOfTransaction(transaction), 'options'), 'dialect'))),
+  isMysql: (transaction) =>
+    /mysql|mariadb/.test(String(propertyOf(propertyOf(sequelizeOfTransaction(transaction), 'options'), 'dialect'))),
   control: (transaction, statement) => sequelizeOfTransaction(transaction).query(statement, { transaction }),
   sessionFor(query) {
     const { name, args } = lastStep(query);
@@ -45,7 +75,9 @@ export const driver: Driver<Transaction> = {
 function sequelizeOf(target: object): Sequelize | null {
   // An instance that is not a model's, such as a transaction, also has `sequelize`.
   if (hasMethod(target, 'commit')) return null;
-  const found = [target, propertyOf(target, 'sequelize')].find((each) => propertyOf(each, 'connectionManager') !== undefined);
+  const found = [target, propertyOf(target, 'sequelize')].find(
+    (each) => propertyOf(each, 'connectionManager') !== undefined,
+  );
   return (found as Sequelize | undefined) ?? null;
 }
 
@@ -61,8 +93,13 @@ function hasAmbientTransaction(sequelize: Sequelize | null): boolean {
 
 /** Returns what a method of an association does, such as 'addMultiple' for `addItems`. */
 function accessorOf(instance: object, method: string): string | undefined {
-  const associations = (propertyOf(instance.constructor, 'associations') ?? {}) as Record<string, { readonly accessors: object }>;
-  return Object.values(associations).flatMap(({ accessors }) => Object.entries(accessors)).find(([, name]) => name === method)?.[0];
+  const associations = (propertyOf(instance.constructor, 'associations') ?? {}) as Record<
+    string,
+    { readonly accessors: object }
+  >;
+  return Object.values(associations)
+    .flatMap(({ accessors }) => Object.entries(accessors))
+    .find(([, name]) => name === method)?.[0];
 }
 
 function optionsIndexOf(receiver: object, method: string): number | undefined {
@@ -86,12 +123,17 @@ function execute(query: Query, transaction: Transaction): unknown {
 }
 
 function runManaged(transaction: Transaction, work: (nested: Transaction) => unknown): Promise<unknown> {
-  return sequelizeOfTransaction(transaction).transaction({ transaction }, async (nested) => await work(postponeHooks(nested, transaction)));
+  return sequelizeOfTransaction(transaction).transaction(
+    { transaction },
+    async (nested) => await work(postponeHooks(nested, transaction)),
+  );
 }
 
 async function beginUnmanaged(session: Session<Transaction>): Promise<Transaction> {
   await session.begin();
-  const nested = await session.run(async (transaction) => postponeHooks(await sequelizeOfTransaction(transaction).transaction({ transaction }), transaction));
+  const nested = await session.run(async (transaction) =>
+    postponeHooks(await sequelizeOfTransaction(transaction).transaction({ transaction }), transaction),
+  );
   const [commit, rollback] = [nested.commit.bind(nested), nested.rollback.bind(nested)];
   return Object.assign(nested, {
     commit: () => commit().then(() => session.commit()),

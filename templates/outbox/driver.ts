@@ -1,14 +1,27 @@
 import type { DataSource, EntityManager, EntityTarget, QueryRunner } from 'typeorm';
-import { allArguments, commandOf, hasMethod, lastStep, propertyOf, replay, type Driver, type Query, type Session } from './driver-types.js';
+import {
+  allArguments,
+  commandOf,
+  hasMethod,
+  lastStep,
+  propertyOf,
+  replay,
+  type Driver,
+  type Query,
+  type Session,
+} from './driver-types.js';
 
-const reads = /^(?:find(?:One|AndCount)?(?:By(?:Ids?)?)?(?:OrFail)?|count(?:By)?|exists?(?:By)?|sum|average|minimum|maximum|preload|reload|get(?:Raw)?(?:One|Many)(?:OrFail|AndCount)?|getRawAndEntities|getCount|getExists|load(?:One|Many))$/;
-const builderEnds = /^(?:execute|get(?:Raw)?(?:One|Many)(?:OrFail|AndCount)?|getRawAndEntities|getCount|getExists|load(?:One|Many)|add|remove|addAndRemove)$/;
+const reads =
+  /^(?:find(?:One|AndCount)?(?:By(?:Ids?)?)?(?:OrFail)?|count(?:By)?|exists?(?:By)?|sum|average|minimum|maximum|preload|reload|get(?:Raw)?(?:One|Many)(?:OrFail|AndCount)?|getRawAndEntities|getCount|getExists|load(?:One|Many))$/;
+const builderEnds =
+  /^(?:execute|get(?:Raw)?(?:One|Many)(?:OrFail|AndCount)?|getRawAndEntities|getCount|getExists|load(?:One|Many)|add|remove|addAndRemove)$/;
 const factories = /^(?:get\w*Repository|withRepository|extend)$/;
 
 /** TypeORM: data sources, entity managers, repositories, query builders and active records. */
 export const driver: Driver = {
   isRoot: (target) => dataSourceOf(target) !== null,
-  ownerOf: (query) => (allArguments(query).some((each) => hasMethod(each, 'startTransaction')) ? null : dataSourceOf(query.target)),
+  ownerOf: (query) =>
+    allArguments(query).some((each) => hasMethod(each, 'startTransaction')) ? null : dataSourceOf(query.target),
   isEager(query) {
     const { name } = lastStep(query);
     const calls = (method: string): boolean => query.steps.some((step) => step.name === method);
@@ -20,11 +33,25 @@ export const driver: Driver = {
     if (name === 'transaction') return 'transaction';
     return reads.test(name) ? 'read' : 'write';
   },
-  transaction: (owner, work, isReadCommitted) => (isReadCommitted === true ? (owner as DataSource).transaction('READ COMMITTED', work) : (owner as DataSource).transaction(work)),
+  transaction: (owner, work, isReadCommitted) =>
+    isReadCommitted === true
+      ? (owner as DataSource).transaction('READ COMMITTED', work)
+      : (owner as DataSource).transaction(work),
   execute,
-  isMysql: (manager) => /mysql|mariadb/.test(String(propertyOf(propertyOf(propertyOf(manager, 'dataSource') ?? propertyOf(manager, 'connection'), 'options'), 'type'))),
+  isMysql: (manager) =>
+    /mysql|mariadb/.test(
+      String(
+        propertyOf(
+          propertyOf(propertyOf(manager, 'dataSource') ?? propertyOf(manager, 'connection'), 'options'),
+          'type',
+        ),
+      ),
+    ),
   control: (manager, statement) => manager.query(statement),
-  sessionFor: (query) => (lastStep(query).name === 'createQueryRunner' ? (session) => join(replay(query.target, query.steps) as QueryRunner, session) : null),
+  sessionFor: (query) =>
+    lastStep(query).name === 'createQueryRunner'
+      ? (session) => join(replay(query.target, query.steps) as QueryRunner, session)
+      : null,
 };
 
 function isBuilder(value: unknown): boolean {
@@ -33,7 +60,9 @@ function isBuilder(value: unknown): boolean {
 
 /** Returns the class of an active record, or the value itself if it is such a class. */
 function entityClassOf(value: object): object | null {
-  return [value, value.constructor].find((each) => typeof each === 'function' && hasMethod(each, 'useDataSource')) ?? null;
+  return (
+    [value, value.constructor].find((each) => typeof each === 'function' && hasMethod(each, 'useDataSource')) ?? null
+  );
 }
 
 /** Returns null for an object that has a query runner, as all objects of a transaction do. */
@@ -61,7 +90,10 @@ function execute(query: Query, manager: EntityManager): unknown {
 /** An active record asks its class for the repository before its first await, so no other request sees the replacement. */
 function withRepositoryOf(entity: object, manager: EntityManager, call: () => unknown): unknown {
   const own = Object.getOwnPropertyDescriptor(entity, 'getRepository');
-  Object.defineProperty(entity, 'getRepository', { configurable: true, value: () => manager.getRepository(entity as EntityTarget<object>) });
+  Object.defineProperty(entity, 'getRepository', {
+    configurable: true,
+    value: () => manager.getRepository(entity as EntityTarget<object>),
+  });
   try {
     return call();
   } finally {
@@ -82,12 +114,17 @@ function join(runner: QueryRunner, session: Session): QueryRunner {
     rollbackTransaction: () => control('rollBack'),
     async query(...args) {
       const command = commandOf(args[0]);
-      return command === null ? session.run(async ({ queryRunner }) => await replay(queryRunner, [{ name: 'query', args }])) : control(command);
+      return command === null
+        ? session.run(async ({ queryRunner }) => await replay(queryRunner, [{ name: 'query', args }]))
+        : control(command);
     },
   };
   for (const [name, method] of Object.entries(methods)) {
     const original = propertyOf(runner, name) as typeof method;
-    Object.assign(runner, { [name]: (...args: unknown[]) => (session.isOpen() || session.isInTransaction() ? method : original).apply(runner, args) });
+    Object.assign(runner, {
+      [name]: (...args: unknown[]) =>
+        (session.isOpen() || session.isInTransaction() ? method : original).apply(runner, args),
+    });
   }
   return runner;
 }

@@ -2,7 +2,20 @@ import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported, type Query, type Session } from './driver-types.js';
 import { driver } from './driver.js';
 import type { Savepoint, ScopeTransaction } from './scope-transaction.js';
-import { discard, fail, frames, joins, openFrame, runIn, runtime, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
+import {
+  discard,
+  fail,
+  frames,
+  joins,
+  openFrame,
+  runIn,
+  runtime,
+  track,
+  type Deferred,
+  type Frame,
+  type Queue,
+  type Scope,
+} from './scope.js';
 
 /**
  * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope, and
@@ -25,14 +38,18 @@ function record(frame: Frame, query: Query): unknown {
   const recorder = new Proxy(() => undefined, {
     get(_, name) {
       if (typeof name !== 'string') return undefined;
-      if (name !== 'then' && name !== 'catch' && name !== 'finally') return record(frame, { target, steps: [...steps, { name }] });
+      if (name !== 'then' && name !== 'catch' && name !== 'finally')
+        return record(frame, { target, steps: [...steps, { name }] });
       started ??= start(frame, query);
       return started[name].bind(started);
     },
     apply(_, __, args: unknown[]) {
       const last = steps[steps.length - 1];
       const isMethod = last !== undefined && last.args === undefined;
-      const called = { target, steps: isMethod ? [...steps.slice(0, -1), { ...last, args }] : [...steps, { name: '', args }] };
+      const called = {
+        target,
+        steps: isMethod ? [...steps.slice(0, -1), { ...last, args }] : [...steps, { name: '', args }],
+      };
       const replace = driver.sessionFor?.(called) ?? null;
       if (replace === null) return driver.isEager(called) ? startCall(frame, called) : record(frame, called);
       const owner = ownerIn(frame.scope, called);
@@ -98,7 +115,8 @@ function ownerIn(scope: Scope, query: Query): object | null {
   } catch (error) {
     throw fail(scope, error);
   }
-  if (driver.kindOf(query) !== 'read') console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+  if (driver.kindOf(query) !== 'read')
+    console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
   return null;
 }
 
@@ -116,11 +134,16 @@ function takeTurn<T>(origin: Frame, work: (frame: Frame) => Promise<T>): Promise
 
 /** Waits for the queries of a level. With a successor, it also ends the level. */
 async function drain(queue: Queue, successor?: Queue): Promise<void> {
-  for (let last: unknown; last !== queue.last; ) await (last = queue.last);
+  for (let last: unknown; last !== queue.last;) await (last = queue.last);
   if (successor !== undefined) queue.successor = successor;
 }
 
-async function runInTransaction<T>(frame: Frame, owner: object, hasSavepoint: boolean, work: (handle: Transaction) => T | PromiseLike<T>): Promise<T> {
+async function runInTransaction<T>(
+  frame: Frame,
+  owner: object,
+  hasSavepoint: boolean,
+  work: (handle: Transaction) => T | PromiseLike<T>,
+): Promise<T> {
   const { scope } = frame;
   const { transaction } = scope;
   const { handle } = await openIn(scope, owner);
@@ -136,7 +159,13 @@ async function runInTransaction<T>(frame: Frame, owner: object, hasSavepoint: bo
     await drain(frame.queue);
     discard(frame);
     // MySQL rolls the whole transaction back after a deadlock. Then the savepoint is gone, too.
-    const isUsable = savepoint === null ? driver.survives?.(error) === true : await savepoint.rollBack().then(() => true, () => false);
+    const isUsable =
+      savepoint === null
+        ? driver.survives?.(error) === true
+        : await savepoint.rollBack().then(
+            () => true,
+            () => false,
+          );
     // An enlisted write in a nested transaction did not go through its handle, so the work expects it to stay.
     throw isUsable && transaction.writes === writes ? error : fail(scope, error);
   }
@@ -161,11 +190,15 @@ function createSession(origin: Frame, owner: object): Session {
   const { transaction } = scope;
   const open: Nested[] = [];
   const inTurn = <T>(work: (frame: Frame) => Promise<T>): Promise<T> =>
-    scope.isOpen ? takeTurn(origin, work) : Promise.reject(new Error('This transaction was begun inside withOutbox, which has ended.'));
+    scope.isOpen
+      ? takeTurn(origin, work)
+      : Promise.reject(new Error('This transaction was begun inside withOutbox, which has ended.'));
   const control = (work: () => Promise<void>): Promise<void> =>
-    inTurn(() => work().catch((error: unknown) => {
-      throw fail(scope, error);
-    }));
+    inTurn(() =>
+      work().catch((error: unknown) => {
+        throw fail(scope, error);
+      }),
+    );
   const end = (finish: (nested: Nested) => Promise<void>) => async (): Promise<void> => {
     if (open.length === 0) return;
     await control(async () => {
@@ -178,18 +211,24 @@ function createSession(origin: Frame, owner: object): Session {
   return {
     isOpen: () => scope.isOpen,
     isInTransaction: () => open.length > 0,
-    run: (work) => inTurn(async (frame) => {
-      // After an error in its own transaction the work rolls back, or its commit fails.
-      if (open.length > 0) return work((await openIn(scope, owner)).handle);
-      const result = await runInTransaction(frame, owner, frame.options.savepoints === true, work);
-      transaction.writes += 1;
-      return result;
-    }),
-    begin: () => control(async () => {
-      await openIn(scope, owner);
-      open.push({ savepoint: await transaction.savepoint(), writes: transaction.writes, deferred: [...scope.deferred] });
-      transaction.unfinished += 1;
-    }),
+    run: (work) =>
+      inTurn(async (frame) => {
+        // After an error in its own transaction the work rolls back, or its commit fails.
+        if (open.length > 0) return work((await openIn(scope, owner)).handle);
+        const result = await runInTransaction(frame, owner, frame.options.savepoints === true, work);
+        transaction.writes += 1;
+        return result;
+      }),
+    begin: () =>
+      control(async () => {
+        await openIn(scope, owner);
+        open.push({
+          savepoint: await transaction.savepoint(),
+          writes: transaction.writes,
+          deferred: [...scope.deferred],
+        });
+        transaction.unfinished += 1;
+      }),
     commit: end(async ({ savepoint }) => {
       await savepoint?.release();
       if (open.length === 0) transaction.writes += 1;
@@ -198,7 +237,12 @@ function createSession(origin: Frame, owner: object): Session {
       await savepoint?.rollBack();
       scope.deferred = scope.deferred.filter((each) => deferred.includes(each));
       if (transaction.writes > writes || transaction.unfinished > open.length)
-        fail(scope, new Error('A rollback inside withOutbox may have undone writes that were not part of its transaction, so nothing is committed.'));
+        fail(
+          scope,
+          new Error(
+            'A rollback inside withOutbox may have undone writes that were not part of its transaction, so nothing is committed.',
+          ),
+        );
     }),
   };
 }

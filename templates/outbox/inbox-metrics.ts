@@ -7,7 +7,11 @@ export function countDelivery(consumer: string, isFirst: boolean): void {
 
 /** Duplicates that the subscribers of this process turned away, in Prometheus' text format: add it to your metrics endpoint. */
 export function inboxMetrics(): string {
-  const lines = ['# HELP inbox_duplicates_total Copies of messages that the inbox turned away.', '# TYPE inbox_duplicates_total counter'];
-  for (const [consumer, count] of turnedAway) lines.push(`inbox_duplicates_total{consumer=${JSON.stringify(consumer)}} ${count}`);
+  const lines = [
+    '# HELP inbox_duplicates_total Copies of messages that the inbox turned away.',
+    '# TYPE inbox_duplicates_total counter',
+  ];
+  for (const [consumer, count] of turnedAway)
+    lines.push(`inbox_duplicates_total{consumer=${JSON.stringify(consumer)}} ${count}`);
   return `${lines.join('\n')}\n`;
 }

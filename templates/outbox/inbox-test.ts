@@ -15,17 +15,20 @@ const describeWithDatabase = url === '' ? describe.skip : describe;
 describeWithDatabase('the inbox', () => {
   let opened: Awaited<ReturnType<typeof openDatabase>>;
   let effects = 0;
-  const receive = (message: object, work = (): void => undefined) => inTransaction(opened.database, async (transaction) => {
-    if (!(await isFirstDelivery(transaction, message, consumer))) return;
-    work();
-    effects += 1;
-  });
+  const receive = (message: object, work = (): void => undefined) =>
+    inTransaction(opened.database, async (transaction) => {
+      if (!(await isFirstDelivery(transaction, message, consumer))) return;
+      work();
+      effects += 1;
+    });
 
   beforeAll(async () => {
     opened = await openDatabase(url);
   });
   afterAll(async () => {
-    await inTransaction(opened.database, (transaction) => run(transaction, `DELETE FROM ${inbox} WHERE consumer = '${consumer}'`));
+    await inTransaction(opened.database, (transaction) =>
+      run(transaction, `DELETE FROM ${inbox} WHERE consumer = '${consumer}'`),
+    );
     await opened.close();
   });
 

@@ -12,7 +12,12 @@ import { recordDelivery } from './rows.js';
  * - `consumer` names the subscriber. Each has its own record; keep the name when you move or rename the code.
  * - `messageType` is recorded for people who read the table. It has no part in the decision.
  */
-export async function isFirstDelivery(transaction: Transaction, message: unknown, consumer: string, messageType?: string): Promise<boolean> {
+export async function isFirstDelivery(
+  transaction: Transaction,
+  message: unknown,
+  consumer: string,
+  messageType?: string,
+): Promise<boolean> {
   if (!transaction || !(await isActive(transaction))) {
     throw new Error(`The inbox of '${consumer}' needs the transaction that does the work; none is active.`);
   }
@@ -29,13 +34,30 @@ const wholeUuid = new RegExp(`^${uuid}$`, 'i');
 const eventIdInText = new RegExp(String.raw`"eventId\\*"\s*:\s*\\*"(${uuid})`, 'gi');
 
 /** The fields in which brokers, their clients and frameworks keep the body. Some are getters. */
-const bodyFields = ['body', 'Body', 'content', 'data', 'detail', 'Detail', 'message', 'Message', 'messages', 'Messages', 'payload', 'records', 'Records', 'value'];
+const bodyFields = [
+  'body',
+  'Body',
+  'content',
+  'data',
+  'detail',
+  'Detail',
+  'message',
+  'Message',
+  'messages',
+  'Messages',
+  'payload',
+  'records',
+  'Records',
+  'value',
+];
 
 function eventIdOf(message: unknown): string | null {
   const eventId = ownEventId(message);
   if (eventId !== null && hasTime(message)) return eventId;
   if (holdsEvent(message, eventId)) {
-    throw new TypeError("The inbox was given an envelope or a body that is not parsed, so it can't see the event's 'eventId'. Pass the event itself, such as message.data or JSON.parse(body).");
+    throw new TypeError(
+      "The inbox was given an envelope or a body that is not parsed, so it can't see the event's 'eventId'. Pass the event itself, such as message.data or JSON.parse(body).",
+    );
   }
   return eventId;
 }
@@ -62,10 +84,12 @@ function holdsEvent(message: unknown, ownId: string | null): boolean {
     const isEvent = isBody || (text === null ? hasTime(value) : text.includes('occurredAt'));
     if (isEvent && ids.some((id) => id !== null && id !== ownId)) return true;
     if (text !== null) {
-      for (const [encoded] of text.matchAll(/eyJ[\w+/-]+/g)) queue.push({ value: Buffer.from(encoded, 'base64'), isBody }); // base64 of '{"'
+      for (const [encoded] of text.matchAll(/eyJ[\w+/-]+/g))
+        queue.push({ value: Buffer.from(encoded, 'base64'), isBody }); // base64 of '{"'
     } else if (typeof value === 'object' && value !== null && !seen.has(value)) {
       seen.add(value);
-      for (const [name, field] of fieldsOf(value)) queue.push({ value: field, isBody: isBody && (Array.isArray(value) || bodyFields.includes(String(name))) });
+      for (const [name, field] of fieldsOf(value))
+        queue.push({ value: field, isBody: isBody && (Array.isArray(value) || bodyFields.includes(String(name))) });
     }
   }
   return false;

@@ -4,7 +4,9 @@ import { randomBytes } from 'node:crypto';
 export type IntegrationEvent<T extends object = object> = T & { readonly eventId: string; readonly occurredAt: string };
 
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
-const shared = globalThis as unknown as { [runtimesKey]?: { getStore(): { eventIds?(): { readonly made: Set<string> } | undefined } | undefined } };
+const shared = globalThis as unknown as {
+  [runtimesKey]?: { getStore(): { eventIds?(): { readonly made: Set<string> } | undefined } | undefined };
+};
 
 /**
  * Makes an integration event of a message: a shallow copy with the same prototype (some publishers derive the
@@ -20,7 +22,9 @@ export function integrationEvent<T extends object>(message: T): IntegrationEvent
   }
   const present: { eventId?: unknown; occurredAt?: unknown } = message;
   if (present.eventId !== undefined && present.eventId !== null && !isUuid(present.eventId)) {
-    throw new TypeError("The message has an 'eventId' that is not a UUID; rename that field, the event's own id goes by this name.");
+    throw new TypeError(
+      "The message has an 'eventId' that is not a UUID; rename that field, the event's own id goes by this name.",
+    );
   }
   const eventId = uuidv7();
   // If a scope captures this event's publish, the id has to stay: `store` may have stored the event under it.

@@ -33,7 +33,9 @@ export function noteSend<Client>(client: Client): Client {
     };
   };
   // A proxy of the client itself could not replace the methods of a frozen one.
-  return new Proxy(Object.create(Object.getPrototypeOf(target) as object | null) as object, { get }) as unknown as Client;
+  return new Proxy(Object.create(Object.getPrototypeOf(target) as object | null) as object, {
+    get,
+  }) as unknown as Client;
 }
 
 /** Has `noteSend` report the send of a stored event. */
@@ -54,7 +56,9 @@ export async function expectCall(args: readonly unknown[], onSent: OnSent, block
 }
 
 function takeExpected(args: readonly unknown[]): OnSent[] {
-  const call = Array.from(expected.calls).find((each) => each.args.length === args.length && each.args.every((value, at) => value === args[at]));
+  const call = Array.from(expected.calls).find(
+    (each) => each.args.length === args.length && each.args.every((value, at) => value === args[at]),
+  );
   if (call !== undefined && expected.calls.delete(call)) return [call.onSent];
   if (expected.events.size === 0) return [];
   return eventIdsIn(args, 0).flatMap((id) => {
@@ -67,7 +71,8 @@ function takeExpected(args: readonly unknown[]): OnSent[] {
 /** An event may be encoded, and inside a record or a command. An event inside another one is only its data. */
 function eventIdsIn(value: unknown, depth: number): string[] {
   if (depth > 6) return [];
-  if (typeof value === 'string' || value instanceof Uint8Array) return eventIdsIn(parse(Buffer.from(value as Uint8Array).toString()), depth + 1);
+  if (typeof value === 'string' || value instanceof Uint8Array)
+    return eventIdsIn(parse(Buffer.from(value as Uint8Array).toString()), depth + 1);
   if (typeof value !== 'object' || value === null) return [];
   const { eventId } = value as { readonly eventId?: unknown };
   return typeof eventId === 'string' ? [eventId] : Object.values(value).flatMap((each) => eventIdsIn(each, depth + 1));
@@ -88,7 +93,8 @@ export function reportsResult(method: string, args: readonly unknown[]): boolean
 
 /** Calls a method of a client, and `onSent` when the best confirmation that the client has is there. Returns what the method returns. */
 export function watchSend(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
-  const call = (name: string, given: readonly unknown[]): unknown => Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
+  const call = (name: string, given: readonly unknown[]): unknown =>
+    Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
   const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
   const last = args[args.length - 1];
   const confirm = (error: unknown, answer: unknown): void => {
@@ -102,10 +108,12 @@ export function watchSend(client: object, method: string, args: readonly unknown
     return call(method, [...args.slice(0, -1), callback]);
   }
   // An AMQP confirm channel takes a callback after its options.
-  if (has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method)) return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
+  if (has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method))
+    return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
   const result = call(method, args);
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
-  if (result === undefined && has('flush') && has('drain')) void Promise.resolve(call('flush', [])).then(onSent, () => undefined);
+  if (result === undefined && has('flush') && has('drain'))
+    void Promise.resolve(call('flush', [])).then(onSent, () => undefined);
   else if (reportsResult(method, args)) return watchResult(method, result, onSent);
   return result;
 }

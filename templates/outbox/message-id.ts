@@ -12,7 +12,23 @@ interface Candidates {
 const uuid = /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i;
 const headerFields = ['headers', 'attributes', 'applicationProperties', 'MessageAttributes', 'messageAttributes'];
 /** Where clients keep the body, and the usual names of what a subscriber is given. */
-const partFields = ['content', 'value', 'data', 'body', 'Body', 'payload', 'message', 'Message', 'detail', 'Sns', 'fields', 'msg', 'job', 'context', 'ctx'];
+const partFields = [
+  'content',
+  'value',
+  'data',
+  'body',
+  'Body',
+  'payload',
+  'message',
+  'Message',
+  'detail',
+  'Sns',
+  'fields',
+  'msg',
+  'job',
+  'context',
+  'ctx',
+];
 /** Ends the search in a message that refers to itself. */
 const maxDepth = 6;
 
@@ -43,10 +59,18 @@ function collect(value: unknown, found: Candidates, depth: number): void {
   } else if (isJob(value)) {
     collectJob(value, found);
   } else if (isEntryId(read(value, 'id')) && isRecord(read(value, 'message'))) {
-    collectEntry(Object.entries(read(value, 'message') as Fields).reduce<unknown[]>((all, pair) => all.concat(pair), []), found);
+    collectEntry(
+      Object.entries(read(value, 'message') as Fields).reduce<unknown[]>((all, pair) => all.concat(pair), []),
+      found,
+    );
   } else if (typeof value === 'object' && value !== null) {
     const properties = read(value, 'properties');
-    const headers = [...headerFields.map((name) => read(value, name)), read(properties, 'headers'), read(properties, 'userProperties'), call(value, 'getHeaders')];
+    const headers = [
+      ...headerFields.map((name) => read(value, name)),
+      read(properties, 'headers'),
+      read(properties, 'userProperties'),
+      call(value, 'getHeaders'),
+    ];
     found.headers.push(...headers.map((each) => headerOf(each, 'eventId')));
     for (const name of partFields) next(read(value, name));
     next(call(value, 'getMessage') ?? call(value, 'getPacket'));
@@ -65,7 +89,9 @@ function brokerIdOf(message: unknown): unknown {
   if (has(message, 'properties', 'content')) return read(read(message, 'properties'), 'messageId');
   if (has(message, 'MessageId', 'Body') || has(message, 'MessageId', 'TopicArn')) return read(message, 'MessageId');
   if (has(message, 'detail-type')) return read(message, 'id');
-  return ['receiptHandle', 'deliveryCount', 'applicationProperties'].some((name) => has(message, name)) ? read(message, 'messageId') : undefined;
+  return ['receiptHandle', 'deliveryCount', 'applicationProperties'].some((name) => has(message, name))
+    ? read(message, 'messageId')
+    : undefined;
 }
 
 /** Headers are an object, a list of objects (node-rdkafka), or have `get` (NATS). AWS wraps each value. */
@@ -83,7 +109,8 @@ function isEntryId(value: unknown): boolean {
 /** Reads the names and values of an entry of a Redis stream. Any other list has no id: it may be a batch. */
 function collectEntry(fields: readonly unknown[], found: Candidates): void {
   const words = fields.map(textOf);
-  if (words.length % 2 !== 0 || words.some((word, at) => word === null || (at % 2 === 0 && parse(word) !== undefined))) return;
+  if (words.length % 2 !== 0 || words.some((word, at) => word === null || (at % 2 === 0 && parse(word) !== undefined)))
+    return;
   for (let at = 0; at < words.length; at += 2) {
     if (words[at] === 'eventId') found.headers.push(words[at + 1]);
     else found.bodies.push(read(parse(words[at + 1] ?? ''), 'eventId'));
@@ -103,7 +130,9 @@ function collectJob(job: unknown, found: Candidates): void {
     if (!isRecord(data)) found.brokers.push(id);
   }
   const parts = [read(job, 'queueName') ?? read(read(job, 'queue'), 'name'), id, read(job, 'timestamp')];
-  found.brokers.push(toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each))))));
+  found.brokers.push(
+    toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each))))),
+  );
 }
 
 /** A UUID of version 8 (RFC 9562), from the hash of a name. */

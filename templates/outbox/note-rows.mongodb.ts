@@ -3,9 +3,17 @@ import { collectionOf, type Transaction } from './database.mongodb.js';
 const outbox = 'outbox';
 
 /** Changes `last_error` of the documents that still have one text there. It runs outside the transaction, which a relay's write would fail. */
-export async function replaceNote(transaction: Transaction, ids: readonly string[], from: string, to: string): Promise<void> {
+export async function replaceNote(
+  transaction: Transaction,
+  ids: readonly string[],
+  from: string,
+  to: string,
+): Promise<void> {
   const collection = collectionOf<{ readonly _id: string; readonly last_error: string | null }>(transaction, outbox);
-  await collection.updateMany({ _id: { $in: ids.map((id) => id.toLowerCase()) }, last_error: from }, { $set: { last_error: to } });
+  await collection.updateMany(
+    { _id: { $in: ids.map((id) => id.toLowerCase()) }, last_error: from },
+    { $set: { last_error: to } },
+  );
 }
 
 /** Whether a note gets a transaction of its own. */

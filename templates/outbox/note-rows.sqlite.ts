@@ -3,7 +3,12 @@ import { run, type Transaction } from './database.js';
 const outbox = '"outbox"';
 
 /** Changes `last_error` of the rows that still have one text there. */
-export async function replaceNote(transaction: Transaction, ids: readonly string[], from: string, to: string): Promise<void> {
+export async function replaceNote(
+  transaction: Transaction,
+  ids: readonly string[],
+  from: string,
+  to: string,
+): Promise<void> {
   const replace = `UPDATE ${outbox} SET last_error = ? WHERE last_error = ? AND id IN (${ids.map(() => '?').join(', ')})`;
   await run(transaction, replace, [to, from, ...ids.map((id) => Buffer.from(id.replace(/-/g, ''), 'hex'))]);
 }

@@ -6,7 +6,12 @@ const replace = `UPDATE ${outbox} SET last_error = $3 WHERE id = ANY (ARRAY(
   SELECT id FROM ${outbox} WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::uuid)) AND last_error = $2 FOR UPDATE SKIP LOCKED))`;
 
 /** Changes `last_error` of the rows that still have one text there. It skips those that a relay holds. */
-export async function replaceNote(transaction: Handle, ids: readonly string[], from: string, to: string): Promise<void> {
+export async function replaceNote(
+  transaction: Handle,
+  ids: readonly string[],
+  from: string,
+  to: string,
+): Promise<void> {
   await run(transaction, replace, [JSON.stringify(ids), from, to]);
 }
 

@@ -40,8 +40,24 @@ interface InboxDocument {
  */
 export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
   const inserts = rows.map(({ id, aggregateType, aggregateId, type, payload, delivery, note = null }) => {
-    const fields = { aggregate_type: aggregateType, aggregate_id: aggregateId, message_type: type, payload, ...(delivery === undefined ? {} : { delivery }), status: 'pending' as const, attempts: 0, last_error: note, sent_at: null };
-    return { updateOne: { filter: { _id: id.toLowerCase(), status: { $exists: false } }, update: { $setOnInsert: fields, $currentDate: { occurred_at: true, available_at: true } as const }, upsert: true } };
+    const fields = {
+      aggregate_type: aggregateType,
+      aggregate_id: aggregateId,
+      message_type: type,
+      payload,
+      ...(delivery === undefined ? {} : { delivery }),
+      status: 'pending' as const,
+      attempts: 0,
+      last_error: note,
+      sent_at: null,
+    };
+    return {
+      updateOne: {
+        filter: { _id: id.toLowerCase(), status: { $exists: false } },
+        update: { $setOnInsert: fields, $currentDate: { occurred_at: true, available_at: true } as const },
+        upsert: true,
+      },
+    };
   });
   await collectionOf<OutboxDocument>(transaction, outbox).bulkWrite(inserts, { session: transaction });
 }
@@ -49,23 +65,34 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
 const isFirst = { $eq: [{ $type: '$processed_at' }, 'missing'] };
 
 /** One statement, so that the unique index decides a race. */
-const deliver = (messageType: string | null) => [{
-  $set: {
-    message_type: { $ifNull: ['$message_type', { $literal: messageType }] },
-    processed_at: { $ifNull: ['$processed_at', '$$NOW'] },
-    duplicates: { $cond: [isFirst, 0, { $add: ['$duplicates', 1] }] },
-    last_duplicate_at: { $cond: [isFirst, null, '$$NOW'] },
+const deliver = (messageType: string | null) => [
+  {
+    $set: {
+      message_type: { $ifNull: ['$message_type', { $literal: messageType }] },
+      processed_at: { $ifNull: ['$processed_at', '$$NOW'] },
+      duplicates: { $cond: [isFirst, 0, { $add: ['$duplicates', 1] }] },
+      last_duplicate_at: { $cond: [isFirst, null, '$$NOW'] },
+    },
   },
-}];
+];
 
 /**
  * Records a delivery; answers whether it is the consumer's first of this event. Of two deliveries at once, the second is
  * told that its transaction has to begin again, and does so in `withTransaction` until the first is over.
  */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+export async function recordDelivery(
+  transaction: Transaction,
+  eventId: string,
+  consumer: string,
+  messageType: string | null = null,
+): Promise<boolean> {
   const delivery = { event_id: eventId.toLowerCase(), consumer };
   try {
-    const { upsertedCount } = await collectionOf<InboxDocument>(transaction, inbox).updateOne(delivery, deliver(messageType), { upsert: true, session: transaction });
+    const { upsertedCount } = await collectionOf<InboxDocument>(transaction, inbox).updateOne(
+      delivery,
+      deliver(messageType),
+      { upsert: true, session: transaction },
+    );
     return upsertedCount === 1;
   } catch (error) {
     if (isCopy(error)) error.addErrorLabel('TransientTransactionError');
@@ -81,5 +108,8 @@ function isCopy(error: unknown): error is Error & { addErrorLabel(label: string)
 
 /** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
 export async function forgetDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<void> {
-  await collectionOf<InboxDocument>(transaction, inbox).deleteOne({ event_id: eventId.toLowerCase(), consumer }, { session: transaction });
+  await collectionOf<InboxDocument>(transaction, inbox).deleteOne(
+    { event_id: eventId.toLowerCase(), consumer },
+    { session: transaction },
+  );
 }

@@ -12,12 +12,29 @@ const row = `?, UNHEX(REPLACE(?, '-', '')), ?, ${utf8}, ?, ${utf8}, UTC_TIMESTAM
 
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
 export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
-  const rows = given.map((each) => ({ ...each, aggregateId: toHex(each.aggregateId), payload: toHex(toValidJson(each.payload)) }));
+  const rows = given.map((each) => ({
+    ...each,
+    aggregateId: toHex(each.aggregateId),
+    payload: toHex(toValidJson(each.payload)),
+  }));
   // An older table has no column `delivery`, so it is named only if a row needs it.
   const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
   const insert = `INSERT INTO ${outbox} (${hasDelivery ? 'delivery, ' : ''}last_error, id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => (hasDelivery ? `(${utf8}, ${row})` : `(${row})`)).join(', ')}`;
-  const deliveryOf = (json: string | undefined): (string | null)[] => (hasDelivery ? [json === undefined ? null : toHex(toValidJson(json))] : []);
-  await run(transaction, insert, rows.flatMap(({ delivery, note = null, id, aggregateType, aggregateId, type, payload }) => [...deliveryOf(delivery), note, id, aggregateType, aggregateId, type, payload]));
+  const deliveryOf = (json: string | undefined): (string | null)[] =>
+    hasDelivery ? [json === undefined ? null : toHex(toValidJson(json))] : [];
+  await run(
+    transaction,
+    insert,
+    rows.flatMap(({ delivery, note = null, id, aggregateType, aggregateId, type, payload }) => [
+      ...deliveryOf(delivery),
+      note,
+      id,
+      aggregateType,
+      aggregateId,
+      type,
+      payload,
+    ]),
+  );
 }
 
 function toHex(text: string): string {
@@ -37,12 +54,20 @@ const deliver = `INSERT INTO ${inbox} (event_id, consumer, message_type, process
   ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = UTC_TIMESTAMP(6)`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event: an insert counts 1, an update 2. */
-export async function recordDelivery(transaction: Handle, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+export async function recordDelivery(
+  transaction: Handle,
+  eventId: string,
+  consumer: string,
+  messageType: string | null = null,
+): Promise<boolean> {
   const { affected } = await run(transaction, deliver, [eventId, consumer, messageType]);
   return affected === 1;
 }
 
 /** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
 export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
-  await run(transaction, `DELETE FROM ${inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`, [eventId, consumer]);
+  await run(transaction, `DELETE FROM ${inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`, [
+    eventId,
+    consumer,
+  ]);
 }

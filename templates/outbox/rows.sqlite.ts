@@ -17,7 +17,19 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
   // An older table has no column `delivery`, so it is named only if a row needs it.
   const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
   const insert = `INSERT INTO ${outbox} (${hasDelivery ? 'delivery, ' : ''}last_error, id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => (hasDelivery ? `(?, ${row})` : `(${row})`)).join(', ')}`;
-  await run(transaction, insert, rows.flatMap(({ delivery, note = null, id, aggregateType, aggregateId, type, payload }) => [...(hasDelivery ? [delivery ?? null] : []), note, toBytes(id), aggregateType, aggregateId, type, payload]));
+  await run(
+    transaction,
+    insert,
+    rows.flatMap(({ delivery, note = null, id, aggregateType, aggregateId, type, payload }) => [
+      ...(hasDelivery ? [delivery ?? null] : []),
+      note,
+      toBytes(id),
+      aggregateType,
+      aggregateId,
+      type,
+      payload,
+    ]),
+  );
 }
 
 /** SQLite has one writer at a time: the second of two deliveries waits for the first, and the UNIQUE key tells it apart. */
@@ -26,7 +38,16 @@ const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, message_type
   RETURNING inbox.duplicates = 0 AS first`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
-  const { rows } = await run<{ readonly first: number }>(transaction, deliver, [toBytes(eventId), consumer, messageType]);
+export async function recordDelivery(
+  transaction: Transaction,
+  eventId: string,
+  consumer: string,
+  messageType: string | null = null,
+): Promise<boolean> {
+  const { rows } = await run<{ readonly first: number }>(transaction, deliver, [
+    toBytes(eventId),
+    consumer,
+    messageType,
+  ]);
   return rows[0]?.first === 1;
 }

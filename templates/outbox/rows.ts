@@ -20,7 +20,11 @@ const insertCaptured = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id,
 
 /** Inserts the rows in their order, by one statement. */
 export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
-  const rows = given.map((each) => ({ ...each, payload: toJsonb(each.payload), delivery: each.delivery && toJsonb(each.delivery) }));
+  const rows = given.map((each) => ({
+    ...each,
+    payload: toJsonb(each.payload),
+    delivery: each.delivery && toJsonb(each.delivery),
+  }));
   const [row] = rows;
   if (rows.some(({ delivery }) => delivery !== undefined)) {
     await run(transaction, insertCaptured, [JSON.stringify(rows)]);
@@ -60,7 +64,12 @@ const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, message_type
   RETURNING inbox.duplicates = 0 AS first`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event. */
-export async function recordDelivery(transaction: Handle, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+export async function recordDelivery(
+  transaction: Handle,
+  eventId: string,
+  consumer: string,
+  messageType: string | null = null,
+): Promise<boolean> {
   const { rows } = await run<{ readonly first: boolean }>(transaction, deliver, [eventId, consumer, messageType]);
   return rows[0]?.first === true;
 }

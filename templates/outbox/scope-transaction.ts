@@ -57,7 +57,10 @@ export class ScopeTransaction {
   /** Runs the last statements and commits. Does nothing if there was no write. */
   async commit(last: (handle: Transaction) => Promise<void>): Promise<void> {
     if (this.begun === null) return;
-    if (this.unfinished > 0) throw new Error('A transaction was begun inside withOutbox and is still open at its end. Commit it or roll it back there.');
+    if (this.unfinished > 0)
+      throw new Error(
+        'A transaction was begun inside withOutbox and is still open at its end. Commit it or roll it back there.',
+      );
     await this.checkUnbroken();
     await last((await this.begun.opened).handle);
     await this.begun.end(true);
@@ -66,8 +69,11 @@ export class ScopeTransaction {
   /** Only logs: the writes are committed by now, so failing would also cost them their events. */
   private async checkUnbroken(): Promise<void> {
     await this.start?.release().catch((error: unknown) => {
-      if (![error, propertyOf(error, 'cause')].some((each) => /SAVEPOINT \w+ does not exist/.test(String(each)))) throw error;
-      console.error('outbox: a statement such as TRUNCATE has committed the transaction early, so a failure would leave writes without their events. Move it out of the scope.');
+      if (![error, propertyOf(error, 'cause')].some((each) => /SAVEPOINT \w+ does not exist/.test(String(each))))
+        throw error;
+      console.error(
+        'outbox: a statement such as TRUNCATE has committed the transaction early, so a failure would leave writes without their events. Move it out of the scope.',
+      );
     });
   }
 
@@ -106,7 +112,15 @@ function begin(owner: object, isReadCommitted: boolean): Begun {
       if (!(await decided)) throw rollBack;
     };
     ended = Promise.resolve(driver.transaction(owner, hold, isReadCommitted));
-    ended.then(() => reject(new Error('The ORM began no transaction for withOutbox. If it is a mock, make it call the callback of its transaction method.')), reject);
+    ended.then(
+      () =>
+        reject(
+          new Error(
+            'The ORM began no transaction for withOutbox. If it is a mock, make it call the callback of its transaction method.',
+          ),
+        ),
+      reject,
+    );
   });
   const end = (isCommit: boolean): Promise<unknown> => {
     decide(isCommit);

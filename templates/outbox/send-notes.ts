@@ -28,7 +28,9 @@ export function noteSent(database: object, ids: readonly string[], transact: Tra
   for (const id of ids) queue.push(id);
   if (queues.has(database) || queue.length === 0) return;
   queues.set(database, queue);
-  const writer: Promise<void> = noRequest.runInAsyncScope(() => write(database, queue, transact)).then(() => void writers.delete(writer));
+  const writer: Promise<void> = noRequest
+    .runInAsyncScope(() => write(database, queue, transact))
+    .then(() => void writers.delete(writer));
   writers.add(writer);
 }
 
@@ -52,5 +54,7 @@ async function write(database: object, queue: string[], transact: Transact): Pro
 function warn(error: unknown): void {
   if (Date.now() - warnedAt < warningPauseMs) return;
   warnedAt = Date.now();
-  console.warn(`outbox: a send could not be noted on its row, so the relay will send that event again. ${String(error)}`);
+  console.warn(
+    `outbox: a send could not be noted on its row, so the relay will send that event again. ${String(error)}`,
+  );
 }

@@ -13,14 +13,21 @@ const outbox = '"outbox"';
 const aggregateId = randomUUID();
 
 async function place(transaction: Transaction): Promise<void> {
-  await store(transaction, integrationEvent({ isTest: true }), { type: 'test.placed', aggregateType: 'Test', aggregateId });
+  await store(transaction, integrationEvent({ isTest: true }), {
+    type: 'test.placed',
+    aggregateType: 'Test',
+    aggregateId,
+  });
 }
 
 const describeWithDatabase = url === '' ? describe.skip : describe;
 
 describeWithDatabase('the outbox', () => {
   let opened: Awaited<ReturnType<typeof openDatabase>>;
-  const own = (statement: string) => inTransaction(opened.database, (transaction) => run<object>(transaction, `${statement} FROM ${outbox} WHERE aggregate_id = '${aggregateId}'`));
+  const own = (statement: string) =>
+    inTransaction(opened.database, (transaction) =>
+      run<object>(transaction, `${statement} FROM ${outbox} WHERE aggregate_id = '${aggregateId}'`),
+    );
 
   beforeAll(async () => {
     opened = await openDatabase(url);

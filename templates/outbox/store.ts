@@ -26,25 +26,47 @@ export async function store(transaction: Transaction, event: IntegrationEvent, e
 }
 
 /** Stores many events by one statement, in their order. Either all are stored or none. */
-export async function storeAll(transaction: Transaction, entries: readonly (OutboxEntry & { readonly event: IntegrationEvent })[]): Promise<void> {
+export async function storeAll(
+  transaction: Transaction,
+  entries: readonly (OutboxEntry & { readonly event: IntegrationEvent })[],
+): Promise<void> {
   const [first] = entries;
   if (first === undefined) return;
   if (!transaction || !(await isActive(transaction))) {
-    throw new Error(`Cannot store '${first.type}': no transaction is active. Hand over the one that saves the state; after an error in it, roll it back.`);
+    throw new Error(
+      `Cannot store '${first.type}': no transaction is active. Hand over the one that saves the state; after an error in it, roll it back.`,
+    );
   }
   await insertRows(transaction, entries.map(toRow));
   for (const { event, noteSendIn } of entries) if (noteSendIn !== undefined) noteWhenSent(event.eventId, noteSendIn);
 }
 
 function noteWhenSent(id: string, database: Database): void {
-  expectEvent(id, () => noteSent(database, [id], (work) => (needsTransaction ? inTransaction(database, work) : work(database as unknown as Transaction))));
+  expectEvent(id, () =>
+    noteSent(database, [id], (work) =>
+      needsTransaction ? inTransaction(database, work) : work(database as unknown as Transaction),
+    ),
+  );
 }
 
-function toRow({ event, type, aggregateType, aggregateId, noteSendIn }: OutboxEntry & { readonly event: IntegrationEvent }): OutboxRow {
+function toRow({
+  event,
+  type,
+  aggregateType,
+  aggregateId,
+  noteSendIn,
+}: OutboxEntry & { readonly event: IntegrationEvent }): OutboxRow {
   assertName('type', type);
   assertName('aggregateType', aggregateType);
   const note = noteSendIn === undefined ? {} : { note: notConfirmed };
-  return { ...note, id: event.eventId, aggregateType, aggregateId: toAggregateId(aggregateId), type, payload: serialise(event, type) };
+  return {
+    ...note,
+    id: event.eventId,
+    aggregateType,
+    aggregateId: toAggregateId(aggregateId),
+    type,
+    payload: serialise(event, type),
+  };
 }
 
 /** Where no compiler looks, a name can be anything. */
@@ -52,7 +74,8 @@ function assertName(field: string, value: string | number | bigint | null | unde
   const refuse = (why: string): TypeError => new TypeError(`Cannot store an event: its ${field} ${why}.`);
   if (value === undefined || value === null || Number.isNaN(value)) throw refuse(`is ${String(value)}`);
   const text = String(value);
-  if (text.length === 0 || text.length > maxNameLength) throw refuse(`has ${text.length} characters, 1 to ${maxNameLength} are allowed`);
+  if (text.length === 0 || text.length > maxNameLength)
+    throw refuse(`has ${text.length} characters, 1 to ${maxNameLength} are allowed`);
   if (!isStorable(text)) throw refuse('has a NUL character or half of a surrogate pair');
 }
 
@@ -66,7 +89,8 @@ function serialise(event: IntegrationEvent, type: string): string {
     throw refuse(`it is not JSON (${error instanceof Error ? error.message : String(error)}).`);
   }
   const parsed: unknown = text === undefined ? undefined : JSON.parse(text);
-  if (text === undefined || typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) throw refuse('it is not a JSON object.');
+  if (text === undefined || typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
+    throw refuse('it is not a JSON object.');
   if ((parsed as { eventId?: unknown }).eventId !== event.eventId) throw refuse("its toJSON() loses the 'eventId'.");
   return text;
 }

@@ -15,6 +15,13 @@ export interface StoredEvent {
 /** For tests: returns the stored events, oldest first, of one type or of all. It reads the whole outbox. */
 export async function storedEvents(database: Database, type?: string): Promise<StoredEvent[]> {
   const wanted = { message_type: type ?? { $ne: 'relay.leads' } };
-  const documents = await inTransaction(database, (session) => collectionOf<OutboxDocument>(session, outbox).find(wanted, { session }).sort({ occurred_at: 1 }).toArray());
-  return documents.map((each) => ({ type: each.message_type, aggregateType: each.aggregate_type, aggregateId: each.aggregate_id, payload: JSON.parse(each.payload) as unknown }));
+  const documents = await inTransaction(database, (session) =>
+    collectionOf<OutboxDocument>(session, outbox).find(wanted, { session }).sort({ occurred_at: 1 }).toArray(),
+  );
+  return documents.map((each) => ({
+    type: each.message_type,
+    aggregateType: each.aggregate_type,
+    aggregateId: each.aggregate_id,
+    payload: JSON.parse(each.payload) as unknown,
+  }));
 }

@@ -17,5 +17,7 @@ const select = `SELECT message_type AS type, aggregate_type AS "aggregateType", 
 /** For tests: returns the stored events, oldest first, of one type or of all. It reads the whole outbox. */
 export async function storedEvents(database: Parameters<typeof run>[0], type?: string): Promise<StoredEvent[]> {
   const { rows } = await run<Omit<StoredEvent, 'payload'> & { readonly json: string }>(database, select);
-  return rows.filter((row) => type === undefined || row.type === type).map(({ json, ...row }) => ({ ...row, payload: JSON.parse(json) as unknown }));
+  return rows
+    .filter((row) => type === undefined || row.type === type)
+    .map(({ json, ...row }) => ({ ...row, payload: JSON.parse(json) as unknown }));
 }

@@ -92,7 +92,7 @@ describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', 
         /\{ HttpPublisher \}[^]*new KafkajsPublisher[^]*new HttpPublisher/,
       );
       editFile(root, 'src/outbox/relay/publishers.js', (text) =>
-        text.replace(/new KafkajsPublisher.*\)/, () => printing).replace(/.*\{ KafkajsPublisher \}.*\n/, ''),
+        text.replace(/new KafkajsPublisher[^]*?\}\)/, () => printing).replace(/.*\{ KafkajsPublisher \}.*\n/, ''),
       );
       expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
       const files = readdirSync(root, { recursive: true, encoding: 'utf8' });

@@ -23,7 +23,7 @@ describe('the publishers of a relay', () => {
       expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Publisher`);
     // Bull's publisher sends captured messages only, whose routes are not in routes.ts.
     expect(
-      relayTransports.filter((name) => !routes.includes(`{ readonly transport: '${publishers[name].transport}';`)),
+      relayTransports.filter((name) => !routes.includes(`readonly transport: '${publishers[name].transport}';`)),
     ).toEqual(['bull', 'call']);
   });
 

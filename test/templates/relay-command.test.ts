@@ -318,7 +318,7 @@ describe('outboxify relay', () => {
       'modified src/outbox/routes.ts',
     ]);
     expect(read('src/outbox/relay/publishers.ts')).toMatch(
-      /clientId: 'parcels', ssl: true, .*\n {2}new SqsPublisher\(\),\n\]/,
+      /clientId: 'parcels', ssl: true,\n.*\n {2}\}\),\n {2}new SqsPublisher\(\),\n\]/,
     );
   });
 

@@ -2,7 +2,16 @@ import { createHash } from 'node:crypto';
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../capture.js';
 import { contentWithId, idBytes, parseObject, storeContent } from './body.js';
 import { keepsHeader, ownId } from './event-id.js';
-import { answerCallback, assertMethod, cannotStore, describe, dueAfter, fieldsOf, listOf, toMessage } from './message.js';
+import {
+  answerCallback,
+  assertMethod,
+  cannotStore,
+  describe,
+  dueAfter,
+  fieldsOf,
+  listOf,
+  toMessage,
+} from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
 /** `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */
@@ -10,7 +19,11 @@ export const sqsBus: Bus = {
   transport: 'sqs',
   read(call, newId) {
     assertMethod('sqsBus', call, ['send', 'sendMessage', 'sendMessageBatch']);
-    return readRequest(call, newId, { list: 'Entries', body: 'MessageBody', readEntry: (entry, { QueueUrl }, ids) => readSqsEntry(entry, QueueUrl, ids) });
+    return readRequest(call, newId, {
+      list: 'Entries',
+      body: 'MessageBody',
+      readEntry: (entry, { QueueUrl }, ids) => readSqsEntry(entry, QueueUrl, ids),
+    });
   },
 };
 
@@ -56,7 +69,11 @@ function readRequest({ method, args }: ClientCall, newId: () => string, shape: R
   const isBatch = shape.list in request;
   const entries = isBatch ? listOf(request[shape.list], `'${shape.list}'`).map(fieldsOf) : [request];
   const bodies = entries.map((entry) => entry[shape.body]);
-  for (const body of bodies) if (typeof body !== 'string') throw cannotStore(`its '${shape.body}' is ${describe(body)}, not a string. Only a command that sends messages can be captured`);
+  for (const body of bodies)
+    if (typeof body !== 'string')
+      throw cannotStore(
+        `its '${shape.body}' is ${describe(body)}, not a string. Only a command that sends messages can be captured`,
+      );
   const fits = hasRoomForIds(entries, shape.body);
   const read = entries.map((entry) => {
     const id = newId();
@@ -65,7 +82,11 @@ function readRequest({ method, args }: ClientCall, newId: () => string, shape: R
   const input = isBatch ? { ...request, [shape.list]: read.map(({ sent }) => sent) } : read[0]?.sent;
   const answer = { $metadata: {}, ...toAnswer(read, isBatch, shape) };
   const rest = answerCallback(args, answer).slice(1);
-  return { messages: read.map(({ message }) => message), args: [method === 'send' ? withInput(args[0], input) : input, ...rest], result: Promise.resolve(answer) };
+  return {
+    messages: read.map(({ message }) => message),
+    args: [method === 'send' ? withInput(args[0], input) : input, ...rest],
+    result: Promise.resolve(answer),
+  };
 }
 
 function withInput(command: unknown, input: unknown): unknown {
@@ -84,7 +105,10 @@ export function hasRoomForIds(entries: readonly Fields[], bodyField: string): bo
   let most = 0;
   for (const { [bodyField]: body, ...rest } of entries) {
     least += Buffer.byteLength(String(body));
-    most += Buffer.byteLength(String(body)) + Buffer.byteLength(JSON.stringify(rest)) + idBytes * (rest['MessageStructure'] === 'json' ? 3 : 1);
+    most +=
+      Buffer.byteLength(String(body)) +
+      Buffer.byteLength(JSON.stringify(rest)) +
+      idBytes * (rest['MessageStructure'] === 'json' ? 3 : 1);
   }
   return [262_144, 1_048_576].every((limit) => least > limit || most <= limit);
 }
@@ -93,8 +117,19 @@ export function readSqsEntry(entry: Fields, queueUrl: unknown, ids: Ids): ReadEn
   const body = contentWithId(String(entry['MessageBody']), ids.addedId, ids.id);
   const { hashedAt, ...deduplication } = deduplicate(entry, { destination: queueUrl, body: entry['MessageBody'] }, ids);
   const sent: Fields = { ...entry, ...idFields(entry, ids), ...deduplication, MessageBody: body };
-  const { MessageAttributes: headers, MessageGroupId: key, ...options } = without(sent, ['Id', 'QueueUrl', 'MessageBody']);
-  const envelope = { destination: queueUrl, key, headers: fieldsOf(headers), options, hashedAt, dueAt: dueAfter(Number(entry['DelaySeconds']) * 1_000) };
+  const {
+    MessageAttributes: headers,
+    MessageGroupId: key,
+    ...options
+  } = without(sent, ['Id', 'QueueUrl', 'MessageBody']);
+  const envelope = {
+    destination: queueUrl,
+    key,
+    headers: fieldsOf(headers),
+    options,
+    hashedAt,
+    dueAt: dueAfter(Number(entry['DelaySeconds']) * 1_000),
+  };
   return { sent, message: toMessage(ids.id, storeContent(body), envelope) };
 }
 
@@ -103,12 +138,22 @@ const targets = ['TopicArn', 'TargetArn', 'PhoneNumber'];
 function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
   const target = targets.find((name) => request[name] !== undefined) ?? 'TopicArn';
   const text = String(entry['Message']);
-  const body = entry['MessageStructure'] === 'json' ? structureWithIds(text, ids) : contentWithId(text, ids.addedId, ids.id);
+  const body =
+    entry['MessageStructure'] === 'json' ? structureWithIds(text, ids) : contentWithId(text, ids.addedId, ids.id);
   const { hashedAt, ...deduplication } = deduplicate(entry, { destination: request[target], body: text }, ids);
   const sent: Fields = { ...entry, ...idFields(entry, ids), ...deduplication, Message: body };
   const { MessageAttributes: headers, MessageGroupId: key, ...rest } = without(sent, ['Id', 'Message', ...targets]);
   const options = target === 'TopicArn' ? rest : { ...rest, target };
-  return { sent, message: toMessage(ids.id, storeContent(body), { destination: request[target], key, headers: fieldsOf(headers), options, hashedAt }) };
+  return {
+    sent,
+    message: toMessage(ids.id, storeContent(body), {
+      destination: request[target],
+      key,
+      headers: fieldsOf(headers),
+      options,
+      hashedAt,
+    }),
+  };
 }
 
 /** The protocols whose subscribers are programs. A mobile push has a format that its platform checks. */
@@ -117,14 +162,20 @@ const protocols = /^(?:default|sqs|lambda|https?|firehose)$/;
 /** The keys of such a message are protocols, and SNS delivers it without attributes. So the id goes into each protocol's text. */
 function structureWithIds(text: string, { id, addedId }: Ids): string {
   const given = Object.entries(parseObject(text) ?? {});
-  const texts = given.map(([name, each]) => [name, protocols.test(name) && typeof each === 'string' ? contentWithId(each, addedId, id) : each] as const);
+  const texts = given.map(
+    ([name, each]) =>
+      [name, protocols.test(name) && typeof each === 'string' ? contentWithId(each, addedId, id) : each] as const,
+  );
   return texts.every(([, each], at) => each === given[at]?.[1]) ? text : JSON.stringify(Object.fromEntries(texts));
 }
 
 function readEvent(entry: Fields, _request: Fields, { id, addedId }: Ids): ReadEntry {
   const { EventBusName: destination = 'default', DetailType: name, Detail: detail, ...options } = entry;
   const body = contentWithId(String(detail), addedId, id);
-  return { sent: { ...entry, Detail: body }, message: toMessage(id, storeContent(body), { destination, name, options }) };
+  return {
+    sent: { ...entry, Detail: body },
+    message: toMessage(id, storeContent(body), { destination, name, options }),
+  };
 }
 
 function without(fields: Fields, names: readonly string[]): Fields {
@@ -135,7 +186,10 @@ function without(fields: Fields, names: readonly string[]): Fields {
 function idFields(entry: Fields, { id, addedId }: Ids): Fields {
   const attributes = fieldsOf(entry['MessageAttributes']);
   const given = attributes['eventId'];
-  const setsId = given === undefined ? addedId !== null && Object.keys(attributes).length < 10 : !keepsHeader(fieldsOf(given)['StringValue'] ?? given);
+  const setsId =
+    given === undefined
+      ? addedId !== null && Object.keys(attributes).length < 10
+      : !keepsHeader(fieldsOf(given)['StringValue'] ?? given);
   return setsId ? { MessageAttributes: { ...attributes, eventId: { DataType: 'String', StringValue: id } } } : {};
 }
 
@@ -143,7 +197,11 @@ function idFields(entry: Fields, { id, addedId }: Ids): Fields {
  * A FIFO queue or topic recognises the second copy by its deduplication id. A caller that gives none relies on the hash that AWS
  * takes of the body, which the event's id would change. So this is that hash, of the body as it was given.
  */
-function deduplicate(entry: Fields, { destination, body }: Fields, { id }: Ids): { readonly MessageDeduplicationId?: unknown; readonly hashedAt?: number } {
+function deduplicate(
+  entry: Fields,
+  { destination, body }: Fields,
+  { id }: Ids,
+): { readonly MessageDeduplicationId?: unknown; readonly hashedAt?: number } {
   if (!String(destination).endsWith('.fifo')) return {};
   const given = entry['MessageDeduplicationId'];
   if (given !== undefined && given !== null) return { MessageDeduplicationId: ownId(given, id) };

@@ -27,7 +27,11 @@ export function isContent(value: unknown): value is string | Uint8Array {
 export function contentWithId(content: string, id: string | null, replacement?: string | null): string;
 export function contentWithId(content: Buffer | Uint8Array, id: string | null, replacement?: string | null): Buffer;
 export function contentWithId(content: Content | Uint8Array, id: string | null, replacement?: string | null): Content;
-export function contentWithId(content: Content | Uint8Array, id: string | null, replacement: string | null = id): Content {
+export function contentWithId(
+  content: Content | Uint8Array,
+  id: string | null,
+  replacement: string | null = id,
+): Content {
   if (typeof content !== 'string') {
     const bytes = copyBytes(content);
     const text = textOf(bytes);
@@ -56,7 +60,10 @@ function replaceId(json: string, id: string): string {
       continue;
     }
     const end = (tokens.lastIndex = endOfString(json, match.index));
-    const gap = depth === 1 && JSON.parse(json.slice(match.index, end)) === 'eventId' ? /^\s*:\s*(?=")/.exec(json.slice(end))?.[0] : undefined;
+    const gap =
+      depth === 1 && JSON.parse(json.slice(match.index, end)) === 'eventId'
+        ? /^\s*:\s*(?=")/.exec(json.slice(end))?.[0]
+        : undefined;
     if (gap === undefined) continue;
     result += `${json.slice(copied, end)}${gap}"${id}"`;
     copied = tokens.lastIndex = endOfString(json, end + gap.length);
@@ -84,8 +91,14 @@ export function parseObject(text: string): Fields | null {
 export function storeContent(content: Content | null): StoredBody {
   if (content === null) return { payload: '{}', encoding: 'none' };
   const text = typeof content === 'string' ? content : textOf(content);
-  if (text === null || !isStorable(text)) return { payload: JSON.stringify((typeof content === 'string' ? Buffer.from(content) : content).toString('base64')), encoding: 'base64' };
-  return isStorableJson(text) ? { payload: text, encoding: 'json' } : { payload: JSON.stringify(text), encoding: 'text' };
+  if (text === null || !isStorable(text))
+    return {
+      payload: JSON.stringify((typeof content === 'string' ? Buffer.from(content) : content).toString('base64')),
+      encoding: 'base64',
+    };
+  return isStorableJson(text)
+    ? { payload: text, encoding: 'json' }
+    : { payload: JSON.stringify(text), encoding: 'text' };
 }
 
 /** Like `storeContent`, for a client that serializes the body itself. */
@@ -100,7 +113,9 @@ export function toJson(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch (error) {
-    throw new TypeError(`Cannot store a message in the outbox: its body is not JSON (${error instanceof Error ? error.message : String(error)}).`);
+    throw new TypeError(
+      `Cannot store a message in the outbox: its body is not JSON (${error instanceof Error ? error.message : String(error)}).`,
+    );
   }
 }
 

@@ -10,7 +10,12 @@ export const bullmqBus: Bus = {
   read(call, newId) {
     assertMethod('bullmqBus', call, ['add', 'addBulk']);
     const client = clientOf('bullmqBus', call);
-    const queue = { name: client['name'], prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull', server: serverOf(redisOf(client)), defaults: fieldsOf(client['jobsOpts']) };
+    const queue = {
+      name: client['name'],
+      prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
+      server: serverOf(redisOf(client)),
+      defaults: fieldsOf(client['jobsOpts']),
+    };
     const read = ({ name, data = {}, opts }: Fields): ReadJob => readJob(queue, { name, data, opts }, newId());
     if (call.method === 'add') {
       const [name, data, opts] = call.args;
@@ -18,7 +23,11 @@ export const bullmqBus: Bus = {
       return { messages: [message], args: [sent.name, sent.data, sent.opts], result: Promise.resolve(result) };
     }
     const jobs = listOf(call.args[0], "the argument of 'addBulk'").map(fieldsOf).map(read);
-    return { messages: jobs.map(({ message }) => message), args: [jobs.map(({ sent }) => sent)], result: Promise.resolve(jobs.map(({ result }) => result)) };
+    return {
+      messages: jobs.map(({ message }) => message),
+      args: [jobs.map(({ sent }) => sent)],
+      result: Promise.resolve(jobs.map(({ result }) => result)),
+    };
   },
 };
 

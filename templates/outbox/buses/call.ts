@@ -27,9 +27,17 @@ export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }:
       const others = snapshot(args.map((each, at) => (at === bodyAt ? null : each)));
       // The first string usually names the event, by which the scope chooses among the routes of one client.
       const event = others.find((each) => typeof each === 'string' && /^[ -~]{1,255}$/.test(each));
-      const message = toMessage(id, storeValue(body), { destination: name, name: event, options: { args: others, bodyAt, hasCallback } });
+      const message = toMessage(id, storeValue(body), {
+        destination: name,
+        name: event,
+        options: { args: others, bodyAt, hasCallback },
+      });
       const sent = others.map((each, at) => (at === bodyAt ? body : each));
-      return { messages: [message], args: hasCallback === true ? [...sent, logFailure] : sent, result: Promise.resolve(result) };
+      return {
+        messages: [message],
+        args: hasCallback === true ? [...sent, logFailure] : sent,
+        result: Promise.resolve(result),
+      };
     },
   };
 }

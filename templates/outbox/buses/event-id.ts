@@ -6,7 +6,9 @@ interface EventIds {
 }
 
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
-const shared = globalThis as unknown as { [runtimesKey]?: { getStore(): { eventIds?(): EventIds | undefined } | undefined } };
+const shared = globalThis as unknown as {
+  [runtimesKey]?: { getStore(): { eventIds?(): EventIds | undefined } | undefined };
+};
 
 const uuid = /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/;
 /** The fixed digits that `integrationEvent` puts into each id. */

@@ -14,7 +14,11 @@ export const golevelupBus: Bus = {
     const { address, body, options } = splitArguments(call);
     const id = newId();
     const content = contentWithId(serialize(typeof body === 'string' ? contentWithId(body, id) : body, config), id);
-    const { message, properties } = readAmqp(id, { address, content, options: { ...fieldsOf(config['defaultPublishOptions']), ...options } });
+    const { message, properties } = readAmqp(id, {
+      address,
+      content,
+      options: { ...fieldsOf(config['defaultPublishOptions']), ...options },
+    });
     return { messages: [message], args: [...address, content, properties], result: Promise.resolve(true) };
   },
 };
@@ -24,6 +28,7 @@ function serialize(body: unknown, config: Fields): Buffer | Uint8Array {
   if (body === undefined || body === null) return Buffer.alloc(0);
   const { serializer } = config;
   const content: unknown = typeof serializer === 'function' ? serializer.call(config, body) : toJson(body);
-  if (!isContent(content)) throw cannotStore(`the result of the connection's serializer is ${describe(content)}, not a Buffer`);
+  if (!isContent(content))
+    throw cannotStore(`the result of the connection's serializer is ${describe(content)}, not a Buffer`);
   return Buffer.from(content);
 }

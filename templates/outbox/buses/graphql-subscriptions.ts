@@ -11,13 +11,21 @@ export const graphqlRedisBus: Bus = {
     const [trigger, body] = call.args;
     const id = newId();
     const payload = valueWithId(body, id);
-    const message = toMessage(id, storeContent(serialize(payload, call.client)), { destination: trigger, server: serverOf(fieldsOf(call.client)['redisPublisher']) });
+    const message = toMessage(id, storeContent(serialize(payload, call.client)), {
+      destination: trigger,
+      server: serverOf(fieldsOf(call.client)['redisPublisher']),
+    });
     return { messages: [message], args: [trigger, payload], result: Promise.resolve() };
   },
 };
 
 function serialize(payload: unknown, client: unknown): Content {
   const { serializer } = fieldsOf(client);
-  const content: unknown = typeof serializer === 'function' ? serializer.call(client, payload) : Buffer.isBuffer(payload) ? payload : toJson(payload);
+  const content: unknown =
+    typeof serializer === 'function'
+      ? serializer.call(client, payload)
+      : Buffer.isBuffer(payload)
+        ? payload
+        : toJson(payload);
   return isContent(content) ? Buffer.from(content) : toText(content ?? '');
 }

@@ -13,7 +13,11 @@ export const kafkaBus: Bus = {
     const readTopic = (batch: Fields): Fields => ({
       ...batch,
       messages: listOf(batch['messages'], "'messages'").map((given) => {
-        const { sent, message } = readMessage({ topic: batch['topic'], compression: record['compression'] }, fieldsOf(given), newId());
+        const { sent, message } = readMessage(
+          { topic: batch['topic'], compression: record['compression'] },
+          fieldsOf(given),
+          newId(),
+        );
         messages.push(message);
         return sent;
       }),
@@ -21,19 +25,40 @@ export const kafkaBus: Bus = {
     const sent =
       call.method === 'send'
         ? readTopic(record)
-        : { ...record, topicMessages: listOf(record['topicMessages'] ?? [], "'topicMessages'").map(fieldsOf).map(readTopic) };
+        : {
+            ...record,
+            topicMessages: listOf(record['topicMessages'] ?? [], "'topicMessages'")
+              .map(fieldsOf)
+              .map(readTopic),
+          };
     return { messages, args: [sent], result: Promise.resolve([]) };
   },
 };
 
-function readMessage({ topic, compression }: Fields, { value: given, ...rest }: Fields, id: string): { sent: Fields; message: CapturedMessage } {
-  if (given !== null && !isContent(given)) throw cannotStore(`its value for the topic '${String(topic)}' is ${describe(given)}, not a string, a Buffer or null`);
+function readMessage(
+  { topic, compression }: Fields,
+  { value: given, ...rest }: Fields,
+  id: string,
+): { sent: Fields; message: CapturedMessage } {
+  if (given !== null && !isContent(given))
+    throw cannotStore(
+      `its value for the topic '${String(topic)}' is ${describe(given)}, not a string, a Buffer or null`,
+    );
   const value = isContent(given) ? contentWithId(given, id) : null;
   const fields = snapshot(rest);
   const { key, partition, timestamp } = fields;
   const headers = headersWithId(fields['headers'], id);
   return {
     sent: { ...fields, value, headers },
-    message: toMessage(id, storeContent(value), { destination: topic, key, headers, options: { partition: partition ?? undefined, timestamp: timestamp ?? undefined, compression: compression || undefined } }),
+    message: toMessage(id, storeContent(value), {
+      destination: topic,
+      key,
+      headers,
+      options: {
+        partition: partition ?? undefined,
+        timestamp: timestamp ?? undefined,
+        compression: compression || undefined,
+      },
+    }),
   };
 }

@@ -25,7 +25,10 @@ export const jetStreamBus: Bus = {
 
 function readPublish({ client, args }: ClientCall, id: string, isJetStream: boolean): Omit<CapturedCall, 'result'> {
   const [subject, body = '', settings] = args;
-  if (!isContent(body)) throw cannotStore(`its payload for the subject '${String(subject)}' is ${describe(body)}, not a string or a Uint8Array`);
+  if (!isContent(body))
+    throw cannotStore(
+      `its payload for the subject '${String(subject)}' is ${describe(body)}, not a string or a Uint8Array`,
+    );
   const { headers: given, ...rest } = fieldsOf(settings);
   const size = Buffer.byteLength(body) + new NatsHeaders(given, null).encode().length;
   const addedId = size + idBytes > maxPayloadOf(client) ? null : id;
@@ -33,8 +36,15 @@ function readPublish({ client, args }: ClientCall, id: string, isJetStream: bool
   const headers = new NatsHeaders(given, addedId, id);
   const needsId = isJetStream && addedId !== null && !rest['msgID'] && !headers.has('Nats-Msg-Id');
   const options = { ...snapshot(rest), ...(needsId || isCopiedId(rest['msgID']) ? { msgID: id } : {}) };
-  const envelope = { destination: subject, headers: headers.toRecord(), options: { ...options, jetStream: isJetStream } };
-  return { messages: [toMessage(id, storeContent(content), envelope)], args: [subject, content, headers.keys().length === 0 ? options : { ...options, headers }] };
+  const envelope = {
+    destination: subject,
+    headers: headers.toRecord(),
+    options: { ...options, jetStream: isJetStream },
+  };
+  return {
+    messages: [toMessage(id, storeContent(content), envelope)],
+    args: [subject, content, headers.keys().length === 0 ? options : { ...options, headers }],
+  };
 }
 
 /** A JetStream client has its connection in `nc`. Without a client, the server's default applies. */

@@ -18,7 +18,11 @@ export const nestBus: Bus = {
     const { sent, body, options, ...envelope } = readData(data, id, call.client);
     // An object pattern is kept as text, because a JSON column reorders keys and RabbitMQ's routing key has them in order.
     const given = typeof pattern === 'string' ? {} : { pattern: JSON.stringify(pattern) };
-    const message = toMessage(id, storeValue(body), { ...envelope, destination: normalize(pattern), options: { ...options, ...given } });
+    const message = toMessage(id, storeValue(body), {
+      ...envelope,
+      destination: normalize(pattern),
+      options: { ...options, ...given },
+    });
     return { messages: [message], args: [snapshot(pattern), sent], result: of(undefined) };
   },
   settle: (result) =>
@@ -39,15 +43,18 @@ function readData(data: unknown, id: string, client: unknown): ReadData {
   const record = ['RmqRecord', 'MqttRecord', 'NatsRecord'].find((name) => isInstance(data, name));
   if (record !== undefined) return readRecord(record, fieldsOf(data), id);
   const isKafkaRecord = isObject(data) && ('key' in data || 'value' in data);
-  if (isInstance(fieldsOf(client)['serializer'], 'KafkaRequestSerializer', true)) return readKafka(isKafkaRecord ? fieldsOf(data) : { value: data }, id);
-  if (isKafkaRecord && (client === undefined || isInstance(client, 'ClientKafka'))) return readKeyAndValue(fieldsOf(data), id);
+  if (isInstance(fieldsOf(client)['serializer'], 'KafkaRequestSerializer', true))
+    return readKafka(isKafkaRecord ? fieldsOf(data) : { value: data }, id);
+  if (isKafkaRecord && (client === undefined || isInstance(client, 'ClientKafka')))
+    return readKeyAndValue(fieldsOf(data), id);
   const body = valueWithId(data, id);
   return { sent: body, body };
 }
 
 function readRecord(record: string, given: Fields, id: string): ReadData {
   const body = valueWithId(given['data'], id);
-  const build = (fields: Fields): unknown => Object.assign(Object.create(Object.getPrototypeOf(given) as object) as object, { data: body }, fields);
+  const build = (fields: Fields): unknown =>
+    Object.assign(Object.create(Object.getPrototypeOf(given) as object) as object, { data: body }, fields);
   if (record === 'NatsRecord') {
     const headers = new NatsHeaders(given['headers'], id);
     return { sent: build({ headers }), body, headers: headers.toRecord(), options: { record } };
@@ -80,15 +87,26 @@ function encodeForKafka(value: unknown, id: string | null): unknown {
 function hasOwnText(value: unknown): boolean {
   if (!isObject(value)) return true;
   const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype !== null && prototype !== Object.prototype && !Array.isArray(value) && value.toString !== Object.prototype.toString;
+  return (
+    prototype !== null &&
+    prototype !== Object.prototype &&
+    !Array.isArray(value) &&
+    value.toString !== Object.prototype.toString
+  );
 }
 
 /** For a Kafka client with a serializer of its own, or an unknown client: the record keeps its shape. */
 function readKeyAndValue({ value, ...rest }: Fields, id: string): ReadData {
   const body = valueWithId(value, id);
   const given = snapshot(rest);
-  const fields = 'eventId' in fieldsOf(given['headers']) ? { ...given, headers: headersWithId(given['headers'], id) } : given;
-  return { sent: { ...fields, value: body }, body, key: encodeForKafka(rest['key'], null), options: { record: 'key-value', fields } };
+  const fields =
+    'eventId' in fieldsOf(given['headers']) ? { ...given, headers: headersWithId(given['headers'], id) } : given;
+  return {
+    sent: { ...fields, value: body },
+    body,
+    key: encodeForKafka(rest['key'], null),
+    options: { record: 'key-value', fields },
+  };
 }
 
 /** Nest's text for a pattern: an object has its keys sorted. */

@@ -1,7 +1,17 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, isContent, storeContent, valueWithId, type Content } from './body.js';
 import { keepsHeader } from './event-id.js';
-import { answerCallback, assertMethod, cannotStore, describe, fieldsOf, listOf, logFailure, toMessage, toText } from './message.js';
+import {
+  answerCallback,
+  assertMethod,
+  cannotStore,
+  describe,
+  fieldsOf,
+  listOf,
+  logFailure,
+  toMessage,
+  toText,
+} from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
 /** `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
@@ -25,7 +35,10 @@ export const rdkafkaBus: Bus = {
       destination: topic,
       key: serialize('key', { topic, value: key }, keySerializer),
       headers: toRecord(headers),
-      options: { partition: typeof partition === 'number' && partition >= 0 ? partition : undefined, timestamp: timestamp ? toText(timestamp) : undefined },
+      options: {
+        partition: typeof partition === 'number' && partition >= 0 ? partition : undefined,
+        timestamp: timestamp ? toText(timestamp) : undefined,
+      },
     });
     answerCallback(call.args);
     const rest = isHighLevel ? [headers, logFailure] : [call.args[5], headers];
@@ -36,8 +49,12 @@ export const rdkafkaBus: Bus = {
 /** Only a HighLevelProducer has serializers. */
 function serialize(what: string, { topic, value }: Fields, serializer: unknown): Content | null {
   const { apply, needsTopic, async: takesCallback } = fieldsOf(serializer);
-  if (takesCallback === true) throw cannotStore(`the producer's ${what} serializer is asynchronous; serialize the ${what} before the call`);
-  const content: unknown = typeof apply === 'function' ? Reflect.apply(apply, serializer, needsTopic === true ? [topic, value] : [value]) : value;
+  if (takesCallback === true)
+    throw cannotStore(`the producer's ${what} serializer is asynchronous; serialize the ${what} before the call`);
+  const content: unknown =
+    typeof apply === 'function'
+      ? Reflect.apply(apply, serializer, needsTopic === true ? [topic, value] : [value])
+      : value;
   if (content === null || (content === undefined && what === 'key')) return null;
   if (!isContent(content)) throw cannotStore(`its ${what} is ${describe(content)}, not a Buffer, a string or null`);
   return contentWithId(content, null);
@@ -46,6 +63,7 @@ function serialize(what: string, { topic, value }: Fields, serializer: unknown):
 /** The client sends the first field of each object. A name can occur several times. */
 function toRecord(headers: readonly Fields[]): Fields {
   const values = new Map<string, unknown[]>();
-  for (const [name, value] of headers.flatMap((header) => Object.entries(header).slice(0, 1))) values.set(name, [...(values.get(name) ?? []), value]);
+  for (const [name, value] of headers.flatMap((header) => Object.entries(header).slice(0, 1)))
+    values.set(name, [...(values.get(name) ?? []), value]);
   return Object.fromEntries(Array.from(values, ([name, all]) => [name, all.length === 1 ? all[0] : all]));
 }

@@ -1,6 +1,15 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, storeContent, toJson, valueWithId } from './body.js';
-import { answerCallback, assertMethod, cannotStore, clientOf, describe, fieldsOf, headersWithId, toMessage } from './message.js';
+import {
+  answerCallback,
+  assertMethod,
+  cannotStore,
+  clientOf,
+  describe,
+  fieldsOf,
+  headersWithId,
+  toMessage,
+} from './message.js';
 import { isObject, type Fields } from './snapshot.js';
 
 const maxAttributes = 100;
@@ -17,8 +26,13 @@ export const pubSubBus: Bus = {
     const id = newId();
     const { body, content } = readBody(given, id);
     const own = fieldsOf(given['attributes']);
-    const attributes = 'eventId' in own || Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
-    const message = toMessage(id, storeContent(content), { destination, key: given['orderingKey'] || undefined, headers: attributes });
+    const attributes =
+      'eventId' in own || Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
+    const message = toMessage(id, storeContent(content), {
+      destination,
+      key: given['orderingKey'] || undefined,
+      headers: attributes,
+    });
     answerCallback(call.args, id);
     const args = call.method === 'publishMessage' ? [{ ...given, ...body, attributes }] : [body[bodyField], attributes];
     return { messages: [message], args, result: Promise.resolve(id) };
@@ -40,5 +54,7 @@ function readBody({ json, data }: Fields, id: string): { body: Fields; content: 
 /** Returns the short name of a topic in the client's own project, and the full name of any other. */
 function topicOf({ name, pubsub }: Fields): unknown {
   const [, project, topic] = /^projects\/([^/]+)\/topics\/(.+)$/.exec(String(name)) ?? [];
-  return project === '{{projectId}}' || (project !== undefined && project === fieldsOf(pubsub)['projectId']) ? topic : name;
+  return project === '{{projectId}}' || (project !== undefined && project === fieldsOf(pubsub)['projectId'])
+    ? topic
+    : name;
 }

@@ -13,7 +13,10 @@ export const redisPubSubBus: Bus = {
     const [channel, body] = call.args.flat().map(toArgument);
     const id = newId();
     const content = contentWithId(body ?? '', id);
-    const message = toMessage(id, storeContent(content), { destination: channel?.toString(), server: serverOf(call.client) });
+    const message = toMessage(id, storeContent(content), {
+      destination: channel?.toString(),
+      server: serverOf(call.client),
+    });
     answerCallback(call.args, 1);
     return { messages: [message], args: [channel, content], result: Promise.resolve(1) };
   },
@@ -27,7 +30,10 @@ export const redisStreamBus: Bus = {
     const id = newId();
     const given = call.method === 'xadd' ? parseCommand(call.args) : parseArguments(call.args);
     const bodyAt = findBody(given.fields);
-    const fields = given.fields.map(([name, value], at): Field => [name, at === bodyAt ? contentWithId(value, id) : value]);
+    const fields = given.fields.map(([name, value], at): Field => [
+      name,
+      at === bodyAt ? contentWithId(value, id) : value,
+    ]);
     const idAt = fields.findIndex(([name]) => name.toString() === 'eventId');
     if (idAt === -1) fields.push(['eventId', id]);
     else if (!keepsHeader(fields[idAt]?.[1])) fields[idAt] = ['eventId', id];
@@ -54,11 +60,19 @@ interface StreamEntry {
 }
 
 /** The body's place among the fields is marked by null. */
-function toStreamMessage(id: string, { entry, bodyAt, client }: { entry: StreamEntry; bodyAt: number; client: unknown }): CapturedMessage {
+function toStreamMessage(
+  id: string,
+  { entry, bodyAt, client }: { entry: StreamEntry; bodyAt: number; client: unknown },
+): CapturedMessage {
   const { stream, modifiers, entryId } = entry;
   const prefix = fieldsOf(fieldsOf(client)['options'])['keyPrefix'];
   const fields = entry.fields.map(([name, value], at) => [name, at === bodyAt ? null : value]);
-  return toMessage(id, storeContent(entry.fields[bodyAt]?.[1] ?? null), { destination: stream.toString(), prefix, server: serverOf(client), options: { modifiers, entryId, fields } });
+  return toMessage(id, storeContent(entry.fields[bodyAt]?.[1] ?? null), {
+    destination: stream.toString(),
+    prefix,
+    server: serverOf(client),
+    options: { modifiers, entryId, fields },
+  });
 }
 
 /** The body is a field that holds a JSON object, preferably one with a usual name; otherwise the last field. */
@@ -70,10 +84,23 @@ function findBody(fields: readonly Field[]): number {
 }
 
 /** How many arguments follow each keyword of XADD, apart from `~` or `=`. */
-const operands: Readonly<Record<string, number>> = { NOMKSTREAM: 0, KEEPREF: 0, DELREF: 0, ACKED: 0, MAXLEN: 1, MINID: 1, LIMIT: 1, IDMPAUTO: 1, IDMP: 2 };
+const operands: Readonly<Record<string, number>> = {
+  NOMKSTREAM: 0,
+  KEEPREF: 0,
+  DELREF: 0,
+  ACKED: 0,
+  MAXLEN: 1,
+  MINID: 1,
+  LIMIT: 1,
+  IDMPAUTO: 1,
+  IDMP: 2,
+};
 
 function parseCommand(args: readonly unknown[]): StreamEntry {
-  const [stream = '', ...words] = args.flat().filter((each) => typeof each !== 'function').map(toArgument);
+  const [stream = '', ...words] = args
+    .flat()
+    .filter((each) => typeof each !== 'function')
+    .map(toArgument);
   let at = 0;
   for (;;) {
     const count = operands[String(words[at]).toUpperCase()];
@@ -81,14 +108,20 @@ function parseCommand(args: readonly unknown[]): StreamEntry {
     at += 1 + count + (/^[~=]$/.test(String(words[at + 1])) ? 1 : 0);
   }
   const [entryId = '', ...values] = words.slice(at);
-  if (values.length % 2 !== 0) throw cannotStore(`a field of the entry for the stream '${stream.toString()}' has no value`);
+  if (values.length % 2 !== 0)
+    throw cannotStore(`a field of the entry for the stream '${stream.toString()}' has no value`);
   const fields = values.flatMap((name, index): Field[] => (index % 2 === 0 ? [[name, values[index + 1] ?? '']] : []));
   return { stream, modifiers: words.slice(0, at), entryId, fields };
 }
 
 function parseArguments([stream, entryId, message, options]: readonly unknown[]): StreamEntry {
   const fields = Object.entries(fieldsOf(message)).map(([name, value]): Field => [name, toArgument(value)]);
-  return { stream: toArgument(stream), modifiers: toModifiers(fieldsOf(options)), entryId: toArgument(entryId), fields };
+  return {
+    stream: toArgument(stream),
+    modifiers: toModifiers(fieldsOf(options)),
+    entryId: toArgument(entryId),
+    fields,
+  };
 }
 
 function toModifiers(options: Fields): Content[] {

@@ -37,7 +37,9 @@ function copy(value: unknown, copies: Map<object, unknown>): unknown {
   }
   if (value instanceof Map) return new Map(copy(Array.from(value), copies) as [unknown, unknown][]);
   if (value instanceof Set) return new Set(copy(Array.from(value), copies) as unknown[]);
-  const target = Array.isArray(value) ? new Array<unknown>(value.length) : (Object.create(Object.getPrototypeOf(value) as object | null) as object);
+  const target = Array.isArray(value)
+    ? new Array<unknown>(value.length)
+    : (Object.create(Object.getPrototypeOf(value) as object | null) as object);
   copies.set(value, target);
   return copyFields(value, target, copies);
 }
@@ -61,7 +63,8 @@ export function isStorableNumber(text: string): boolean {
 
 /** Returns headers or options as JSON that a database keeps unchanged. The relay reverses this. */
 export function pack(value: unknown): unknown {
-  if (typeof value === 'string') return isStorable(value) ? value : escaped('utf16', Buffer.from(value, 'utf16le').toString('base64'));
+  if (typeof value === 'string')
+    return isStorable(value) ? value : escaped('utf16', Buffer.from(value, 'utf16le').toString('base64'));
   if (typeof value === 'number') return isStorableNumber(String(value)) ? value : escaped('number', String(value));
   if (typeof value === 'bigint') return escaped('bigint', String(value));
   if (!isObject(value)) return value;
@@ -69,7 +72,8 @@ export function pack(value: unknown): unknown {
   if (value instanceof Date) return escaped('date', String(value.getTime()));
   if (Array.isArray(value)) return value.map(pack);
   const entries = Object.entries(value).filter(([, field]) => field !== undefined && typeof field !== 'function');
-  if (entries.every(([name]) => name !== '@' && isStorable(name))) return Object.fromEntries(entries.map(([name, field]) => [name, pack(field)]));
+  if (entries.every(([name]) => name !== '@' && isStorable(name)))
+    return Object.fromEntries(entries.map(([name, field]) => [name, pack(field)]));
   return { '@': 'entries', value: entries.map(pack) };
 }
 

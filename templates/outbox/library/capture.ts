@@ -8,7 +8,11 @@ export function capture<Client>(bus: Bus, client: Client): Client {
 }
 
 /** Like `capture`, for a send that needs more than one call. Outside a scope it sends at once. */
-export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call: ClientCall<Args>, send: (...args: Args) => Result): Result {
+export function captureCall<Args extends unknown[] | [], Result>(
+  bus: Bus,
+  call: ClientCall<Args>,
+  send: (...args: Args) => Result,
+): Result {
   const forward = fromService<typeof captureCall>('captureCall', 'capture');
   return forward === null ? send(...call.args) : forward(bus, call, send);
 }

@@ -12,6 +12,8 @@ export function fromService<F>(name: string, file: string): F | null {
   const runtime = shared[runtimesKey]?.getStore();
   if (runtime === undefined) return null;
   if (runtime[name] !== undefined) return runtime[name] as F;
-  console.error(`outbox: a library's '${name}' is not part of the scope. Import the service's 'outbox/${file}' where it calls withOutbox.`);
+  console.error(
+    `outbox: a library's '${name}' is not part of the scope. Import the service's 'outbox/${file}' where it calls withOutbox.`,
+  );
   return null;
 }

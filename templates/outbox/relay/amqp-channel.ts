@@ -81,8 +81,13 @@ export class AmqpChannel {
 }
 
 /** A captured message can have the caller's own ids, which need not be unique. */
-function isReturnOf({ routingKey, content, options }: AmqpSend, { fields, properties, content: returned }: Message): boolean {
+function isReturnOf(
+  { routingKey, content, options }: AmqpSend,
+  { fields, properties, content: returned }: Message,
+): boolean {
   const { eventId } = (options.headers ?? {}) as { readonly eventId?: unknown };
-  const hasIds = options.messageId === properties.messageId && (typeof eventId !== 'string' || eventId === properties.headers?.['eventId']);
+  const hasIds =
+    options.messageId === properties.messageId &&
+    (typeof eventId !== 'string' || eventId === properties.headers?.['eventId']);
   return hasIds && routingKey === fields.routingKey && content.equals(returned);
 }

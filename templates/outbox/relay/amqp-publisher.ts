@@ -3,7 +3,14 @@ import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { AmqpChannel } from './amqp-channel.js';
 import { bytesOf, delayOf, headersOf, optionsOf } from './captured.js';
-import { BrokerFault, reasonOf, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
+import {
+  BrokerFault,
+  reasonOf,
+  within,
+  type CapturedOutboxMessage,
+  type OutboxMessage,
+  type Publisher,
+} from './publisher.js';
 
 type Connection = Awaited<ReturnType<typeof connect>>;
 type AmqpRoute = Extract<Route, { transport: 'amqp' }>;
@@ -27,7 +34,12 @@ export class AmqpPublisher implements Publisher {
     if (route.transport !== 'amqp') throw new Error(`'${message.type}' does not go to RabbitMQ`);
     const { exchange, routingKey } = addressOf(route);
     const channel = await this.channelOf(exchange);
-    await channel.publish({ exchange, routingKey, content: Buffer.from(message.payload), options: toOptions(route, message.id) });
+    await channel.publish({
+      exchange,
+      routingKey,
+      content: Buffer.from(message.payload),
+      options: toOptions(route, message.id),
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -55,7 +67,12 @@ export class AmqpPublisher implements Publisher {
     const { connection } = this;
     this.connection = null;
     this.channels = new Map();
-    if (connection !== null) await within(connectTimeoutMs, connection.then((open) => open.close()), 'closing the connection').catch(() => undefined);
+    if (connection !== null)
+      await within(
+        connectTimeoutMs,
+        connection.then((open) => open.close()),
+        'closing the connection',
+      ).catch(() => undefined);
   }
 
   private channelOf(exchange: string): Promise<AmqpChannel> {
@@ -96,11 +113,19 @@ export class AmqpPublisher implements Publisher {
 }
 
 function addressOf(route: AmqpRoute): { exchange: string; routingKey: string } {
-  return 'queue' in route ? { exchange: '', routingKey: route.queue } : { exchange: route.exchange, routingKey: route.routingKey };
+  return 'queue' in route
+    ? { exchange: '', routingKey: route.queue }
+    : { exchange: route.exchange, routingKey: route.routingKey };
 }
 
 function toOptions(route: AmqpRoute, id: string): Options.Publish {
-  return { mandatory: true, persistent: true, ...route.options, messageId: id, headers: { ...route.options?.headers, eventId: id } };
+  return {
+    mandatory: true,
+    persistent: true,
+    ...route.options,
+    messageId: id,
+    headers: { ...route.options?.headers, eventId: id },
+  };
 }
 
 /** A delayed-message exchange routes a message only when it is due, so it returns each mandatory one that has to wait. */

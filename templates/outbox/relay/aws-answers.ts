@@ -5,7 +5,8 @@ import { BrokerFault, reasonOf } from './publisher.js';
 export const batchLimits = { count: 10, bytes: 250_000 };
 
 /** Codes that blame the caller for what another message would meet as well: too many calls, or credentials that do not work. */
-const notOfMessage = /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
+const notOfMessage =
+  /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
 
 /** A request that takes longer is given up. */
 export function inTime(): { readonly abortSignal: AbortSignal } {
@@ -29,7 +30,13 @@ export function toAnswer(code: string | undefined, reason: string | undefined): 
 /** The response of SNS or SQS to a batch. */
 export interface BatchResponse {
   readonly Successful?: readonly { readonly Id?: string | undefined }[] | undefined;
-  readonly Failed?: readonly { readonly Id?: string | undefined; readonly Code?: string | undefined; readonly Message?: string | undefined }[] | undefined;
+  readonly Failed?:
+    | readonly {
+        readonly Id?: string | undefined;
+        readonly Code?: string | undefined;
+        readonly Message?: string | undefined;
+      }[]
+    | undefined;
 }
 
 /** Returns the result of one entry. It is confirmed only if `Successful` lists it. */

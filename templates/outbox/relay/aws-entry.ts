@@ -13,9 +13,17 @@ export interface AwsEntry {
 }
 
 /** The id of the event is an attribute; a FIFO topic or queue also knows copies by it. */
-export function toAwsEntry(destination: string, route: { readonly attributes?: TextFields; readonly key?: MessageKey }, message: OutboxMessage): AwsEntry {
-  const attributes = Object.entries({ ...route.attributes, eventId: message.id }).map(([name, value]) => [name, { DataType: 'String', StringValue: value }] as const);
-  const group = isFifo(destination) ? { MessageGroupId: keyOf(route.key, message) ?? message.id, MessageDeduplicationId: message.id } : {};
+export function toAwsEntry(
+  destination: string,
+  route: { readonly attributes?: TextFields; readonly key?: MessageKey },
+  message: OutboxMessage,
+): AwsEntry {
+  const attributes = Object.entries({ ...route.attributes, eventId: message.id }).map(
+    ([name, value]) => [name, { DataType: 'String', StringValue: value }] as const,
+  );
+  const group = isFifo(destination)
+    ? { MessageGroupId: keyOf(route.key, message) ?? message.id, MessageDeduplicationId: message.id }
+    : {};
   return { Id: message.id, MessageAttributes: Object.fromEntries(attributes), ...group };
 }
 
@@ -23,7 +31,13 @@ export function toAwsEntry(destination: string, route: { readonly attributes?: T
 export function toCapturedAwsEntry({ id, delivery }: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
   const options = without(optionsOf(delivery), 'target');
   const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
-  return { ...options, ...attributes, ...lateDeduplication(delivery), ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }), Id: id };
+  return {
+    ...options,
+    ...attributes,
+    ...lateDeduplication(delivery),
+    ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }),
+    Id: id,
+  };
 }
 
 const deduplicationMs = 300_000;
@@ -35,7 +49,9 @@ const lateAfterMs = 30_000;
  */
 function lateDeduplication({ hashedAt, options }: Delivery): Pick<AwsEntry, 'MessageDeduplicationId'> {
   if (hashedAt === undefined || Date.now() - hashedAt < lateAfterMs) return {};
-  return { MessageDeduplicationId: `${String(options?.['MessageDeduplicationId'])}-${Math.floor(hashedAt / deduplicationMs)}` };
+  return {
+    MessageDeduplicationId: `${String(options?.['MessageDeduplicationId'])}-${Math.floor(hashedAt / deduplicationMs)}`,
+  };
 }
 
 /** Whether a topic or queue keeps the order of each group. */

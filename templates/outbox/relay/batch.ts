@@ -24,7 +24,8 @@ interface Item {
   readonly destination: Destination;
 }
 
-type Answer = Item & ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly reason: string });
+type Answer = Item &
+  ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly reason: string });
 
 /** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
 const doubtAfter = 3;
@@ -44,7 +45,10 @@ export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchPart
   const { breaker, timeoutMs } = parts;
   const { items, unknown, refused, heldBack } = sortOut(rows, parts);
   const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
-  const doubted = heldBack.length === 0 ? [answers] : await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
+  const doubted =
+    heldBack.length === 0
+      ? [answers]
+      : await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
   const summary = summarise(doubted.flat());
   return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
 }
@@ -70,7 +74,8 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
       heldBack.push({ row, destination });
     } else {
       items.push({ row, destination });
-      if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0) tried.add(destination.broker);
+      if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0)
+        tried.add(destination.broker);
     }
   }
   return { items, unknown, refused, heldBack };
@@ -95,7 +100,12 @@ function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<
  * A message that makes the broker drop the connection, or that its client never answers for, looks like a broker that is
  * down. When another message gets through and this one then fails once more, it was the message.
  */
-async function doubt(answer: Answer, heldBack: readonly Item[], breaker: Breaker, timeoutMs: number): Promise<readonly Answer[]> {
+async function doubt(
+  answer: Answer,
+  heldBack: readonly Item[],
+  breaker: Breaker,
+  timeoutMs: number,
+): Promise<readonly Answer[]> {
   const { broker, publisher } = answer.destination;
   const others = heldBack.filter((item) => item.destination.broker === broker);
   const other = others.find((item) => item.row.type !== answer.row.type) ?? others[0];

@@ -10,7 +10,11 @@ import { toRedisFault } from './redis-fault.js';
 type Queue = bullPackage.Queue;
 
 /** The package exports a function, which is the module's default only with `esModuleInterop` or in an ES module. */
-const Bull = ((bullPackage as { readonly default?: unknown }).default ?? bullPackage) as new (name: string, url: string, options: bullPackage.QueueOptions) => Queue;
+const Bull = ((bullPackage as { readonly default?: unknown }).default ?? bullPackage) as new (
+  name: string,
+  url: string,
+  options: bullPackage.QueueOptions,
+) => Queue;
 
 /** The relay waits and tries again by itself: a lost connection is to fail its commands at once. */
 const failFast = { maxRetriesPerRequest: 0, retryStrategy: () => null };
@@ -64,7 +68,13 @@ export class BullPublisher implements Publisher {
 
   private connectionOf(name: string, prefix: string): Connection<Queue> {
     const key = `${prefix}:${name}`;
-    const connection = this.queues.get(key) ?? new Connection<Queue>({ make: () => new Bull(name, this.url, { prefix, redis: this.redisOptions() }), connect, end });
+    const connection =
+      this.queues.get(key) ??
+      new Connection<Queue>({
+        make: () => new Bull(name, this.url, { prefix, redis: this.redisOptions() }),
+        connect,
+        end,
+      });
     this.queues.set(key, connection);
     return connection;
   }

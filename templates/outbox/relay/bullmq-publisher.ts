@@ -34,7 +34,11 @@ export class BullmqPublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'bullmq') throw new Error(`'${message.type}' does not go to a queue of BullMQ`);
     const data: unknown = JSON.parse(message.payload);
-    await this.add(this.connectionOf(route.queue, this.prefix), { name: route.name, data, options: { ...route.options, jobId: message.id } });
+    await this.add(this.connectionOf(route.queue, this.prefix), {
+      name: route.name,
+      data,
+      options: { ...route.options, jobId: message.id },
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -43,7 +47,11 @@ export class BullmqPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, prefix = this.prefix, name = '' } = message.delivery;
-    await this.add(this.connectionOf(destination, prefix), { name, data: valueOf(message), options: jobOptionsOf(message.delivery) });
+    await this.add(this.connectionOf(destination, prefix), {
+      name,
+      data: valueOf(message),
+      options: jobOptionsOf(message.delivery),
+    });
   }
 
   private async add(connection: Connection<Queue>, { name, data, options }: Job): Promise<void> {
@@ -72,7 +80,11 @@ export class BullmqPublisher implements Publisher {
     const key = `${prefix}:${name}`;
     const known = this.queues.get(key);
     if (known !== undefined) return known;
-    const connection = new Connection<Queue>({ make: () => this.make(name, prefix), connect: (queue) => queue.waitUntilReady(), end: (queue) => queue.close() });
+    const connection = new Connection<Queue>({
+      make: () => this.make(name, prefix),
+      connect: (queue) => queue.waitUntilReady(),
+      end: (queue) => queue.close(),
+    });
     this.queues.set(key, connection);
     return connection;
   }
@@ -80,7 +92,12 @@ export class BullmqPublisher implements Publisher {
   /** The relay waits and tries again by itself: a command without a connection is to fail at once. */
   private make(name: string, prefix: string): Queue {
     // BullMQ before 5.14 ignores the option `url`, and connects to the local host.
-    const connection = { ...parseRedisUrl(this.url), enableOfflineQueue: false, maxRetriesPerRequest: 0, retryStrategy: () => null };
+    const connection = {
+      ...parseRedisUrl(this.url),
+      enableOfflineQueue: false,
+      maxRetriesPerRequest: 0,
+      retryStrategy: () => null,
+    };
     // Opening a queue would otherwise replace the service's settings of it with the defaults.
     const options = { connection, prefix, skipMetasUpdate: true };
     const queue = new Queue(name, options);

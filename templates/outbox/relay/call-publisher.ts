@@ -2,7 +2,8 @@ import type { CapturedRoute, FindDependency } from '../delivery.js';
 import { optionsOf, valueOf } from './captured.js';
 import { BrokerFault, reasonOf, type CapturedOutboxMessage, type Publisher } from './publisher.js';
 
-const connectionFault = /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|socket|timed? ?out|unavailable/i;
+const connectionFault =
+  /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|socket|timed? ?out|unavailable/i;
 
 /**
  * Repeats a captured call on the client that the route's `findClient` returns. A message counts as sent when that call has
@@ -25,8 +26,10 @@ export class CallPublisher implements Publisher {
 
   brokerOfCaptured({ transport, findClient, destinations }: CapturedRoute): string | null {
     if (transport !== 'call') return null;
-    if (findClient === undefined) throw new Error("the route has no 'findClient': set it to a function that returns the object to call.");
-    if (destinations.some((each) => each.includes('*'))) throw new Error("a destination with '*' would let a row choose the method: list each one.");
+    if (findClient === undefined)
+      throw new Error("the route has no 'findClient': set it to a function that returns the object to call.");
+    if (destinations.some((each) => each.includes('*')))
+      throw new Error("a destination with '*' would let a row choose the method: list each one.");
     // A relay in its own process creates a provider only if it is asked for before the start.
     if (findClient.length > 0) findClient(this.find);
     return `call:${destinations.join()}`;
@@ -41,7 +44,9 @@ export class CallPublisher implements Publisher {
     const method: unknown = Reflect.get(client, destination.slice(destination.lastIndexOf('.') + 1));
     if (typeof method !== 'function') throw new TypeError(`the client has no method for '${destination}'`);
     try {
-      await (hasCallback === true ? untilCallback((done) => Reflect.apply(method, client, [...given, done])) : Reflect.apply(method, client, given));
+      await (hasCallback === true
+        ? untilCallback((done) => Reflect.apply(method, client, [...given, done]))
+        : Reflect.apply(method, client, given));
     } catch (error) {
       const reason = reasonOf(error);
       throw connectionFault.test(reason) ? new BrokerFault(reason) : error;
@@ -63,7 +68,9 @@ export class CallPublisher implements Publisher {
       if (Object(client) !== client) throw new Error(`it returned ${String(client)}`);
       return client as object;
     } catch (error) {
-      throw new BrokerFault(`'findClient' of the route '${type}' failed: ${reasonOf(error)}. If the service connects this client when it starts, do the same there.`);
+      throw new BrokerFault(
+        `'findClient' of the route '${type}' failed: ${reasonOf(error)}. If the service connects this client when it starts, do the same there.`,
+      );
     }
   }
 }

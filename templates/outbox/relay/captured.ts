@@ -8,7 +8,8 @@ export function contentOf({ payload, delivery: { encoding } }: CapturedOutboxMes
   if (encoding === 'none') return null;
   if (encoding === 'json') return Buffer.from(payload);
   const text: unknown = JSON.parse(payload);
-  if (typeof text !== 'string' || (encoding !== 'text' && encoding !== 'base64')) throw new TypeError(`its payload does not have the encoding '${String(encoding)}'`);
+  if (typeof text !== 'string' || (encoding !== 'text' && encoding !== 'base64'))
+    throw new TypeError(`its payload does not have the encoding '${String(encoding)}'`);
   return Buffer.from(text, encoding === 'text' ? 'utf8' : 'base64');
 }
 

@@ -9,8 +9,16 @@ const codes = KafkaJS.ErrorCodes;
 
 /** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
 const messageFaults: readonly unknown[] = [
-  codes.ERR_MSG_SIZE_TOO_LARGE, codes.ERR_RECORD_LIST_TOO_LARGE, codes.ERR_INVALID_RECORD, codes.ERR_INVALID_TIMESTAMP, codes.ERR_POLICY_VIOLATION,
-  codes.ERR__UNKNOWN_TOPIC, codes.ERR__UNKNOWN_PARTITION, codes.ERR_UNKNOWN_TOPIC_OR_PART, codes.ERR_TOPIC_EXCEPTION, codes.ERR_TOPIC_AUTHORIZATION_FAILED,
+  codes.ERR_MSG_SIZE_TOO_LARGE,
+  codes.ERR_RECORD_LIST_TOO_LARGE,
+  codes.ERR_INVALID_RECORD,
+  codes.ERR_INVALID_TIMESTAMP,
+  codes.ERR_POLICY_VIOLATION,
+  codes.ERR__UNKNOWN_TOPIC,
+  codes.ERR__UNKNOWN_PARTITION,
+  codes.ERR_UNKNOWN_TOPIC_OR_PART,
+  codes.ERR_TOPIC_EXCEPTION,
+  codes.ERR_TOPIC_AUTHORIZATION_FAILED,
 ];
 
 /** Publishes to Kafka with Confluent's client, which sends together what is under way, and each message once and in order as long as it is connected. */
@@ -47,7 +55,9 @@ export class ConfluentPublisher implements Publisher {
       await producer.send({ topic, messages: [message] });
     } catch (error) {
       const reason = reasonOf(error);
-      throw messageFaults.includes((error as { code?: unknown }).code) ? new Error(`Kafka refused it: ${reason}`) : new BrokerFault(reason);
+      throw messageFaults.includes((error as { code?: unknown }).code)
+        ? new Error(`Kafka refused it: ${reason}`)
+        : new BrokerFault(reason);
     }
   }
 
@@ -62,7 +72,10 @@ export class ConfluentPublisher implements Publisher {
   /** The relay waits and tries again by itself: what can't be delivered is to fail soon, and a topic that is missing before that. */
   private make(): KafkaJS.Producer {
     const { kafkaJS, ...config } = this.config;
-    return new KafkaJS.Kafka({ ...config, ...(kafkaJS && { kafkaJS: { logLevel: KafkaJS.logLevel.NOTHING, ...kafkaJS } }) }).producer({
+    return new KafkaJS.Kafka({
+      ...config,
+      ...(kafkaJS && { kafkaJS: { logLevel: KafkaJS.logLevel.NOTHING, ...kafkaJS } }),
+    }).producer({
       'enable.idempotence': true,
       'message.timeout.ms': 4_500,
       'topic.metadata.propagation.max.ms': 1_000,

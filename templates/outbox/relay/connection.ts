@@ -42,7 +42,11 @@ export class Connection<Client> {
   private async open(): Promise<Client> {
     const created = Promise.resolve().then(() => this.steps.make());
     try {
-      await within(connectTimeoutMs, created.then((client) => this.steps.connect?.(client)), 'connecting to the broker');
+      await within(
+        connectTimeoutMs,
+        created.then((client) => this.steps.connect?.(client)),
+        'connecting to the broker',
+      );
     } catch (error) {
       void this.end(created);
       throw error;
@@ -51,6 +55,10 @@ export class Connection<Client> {
   }
 
   private async end(client: Promise<Client>): Promise<void> {
-    await within(connectTimeoutMs, client.then((open) => this.steps.end(open)), 'closing the connection').catch(() => undefined);
+    await within(
+      connectTimeoutMs,
+      client.then((open) => this.steps.end(open)),
+      'closing the connection',
+    ).catch(() => undefined);
   }
 }

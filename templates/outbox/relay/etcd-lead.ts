@@ -21,7 +21,11 @@ export class EtcdLead implements Lead {
   async take(milliseconds: number): Promise<boolean> {
     const etcd = await this.connection.get();
     const id = await this.prolong(etcd, Math.ceil(milliseconds / 1_000));
-    const { succeeded, responses } = await etcd.if(this.key, 'Create', '==', 0).then(etcd.put(this.key).value(id).lease(id)).else(etcd.get(this.key)).commit();
+    const { succeeded, responses } = await etcd
+      .if(this.key, 'Create', '==', 0)
+      .then(etcd.put(this.key).value(id).lease(id))
+      .else(etcd.get(this.key))
+      .commit();
     return succeeded || responses[0]?.response_range.kvs[0]?.value.toString() === id;
   }
 

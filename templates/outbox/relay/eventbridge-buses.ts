@@ -46,7 +46,8 @@ export class EventBuses {
     this.warned.add(bus);
     this.log('warn', 'bus-not-verified', {
       bus,
-      meaning: 'the relay may not check that this event bus exists; if it does not, its events are marked sent and lost',
+      meaning:
+        'the relay may not check that this event bus exists; if it does not, its events are marked sent and lost',
       remedy: "allow 'events:DescribeEventBus' on this bus for the relay's role",
     });
   }

@@ -1,4 +1,9 @@
-import { EventBridgeClient, PutEventsCommand, type EventBridgeClientConfig, type PutEventsRequestEntry } from '@aws-sdk/client-eventbridge';
+import {
+  EventBridgeClient,
+  PutEventsCommand,
+  type EventBridgeClientConfig,
+  type PutEventsRequestEntry,
+} from '@aws-sdk/client-eventbridge';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { batchLimits, inTime, toAnswer, toAwsFault, toUnconfirmedFault } from './aws-answers.js';
@@ -16,7 +21,11 @@ interface Sending extends Outgoing {
 export class EventBridgePublisher implements Publisher {
   private readonly client: EventBridgeClient;
   private readonly buses: EventBuses;
-  private readonly gathering = new Gathering<Sending>({ limits: batchLimits, isOrdered: () => false, send: (items) => this.send(items) });
+  private readonly gathering = new Gathering<Sending>({
+    limits: batchLimits,
+    isOrdered: () => false,
+    send: (items) => this.send(items),
+  });
 
   /** What the service gives to its own client, if anything: region and credentials are in the environment. */
   constructor(config: EventBridgeClientConfig = {}, log: Log = jsonLog) {
@@ -31,7 +40,13 @@ export class EventBridgePublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'eventbridge') throw new Error(`'${message.type}' does not go to EventBridge`);
     const { source, detailType, bus = 'default', resources = [] } = route;
-    const entry = { Source: source, DetailType: detailType, Detail: message.payload, EventBusName: bus, Resources: [...resources] };
+    const entry = {
+      Source: source,
+      DetailType: detailType,
+      Detail: message.payload,
+      EventBusName: bus,
+      Resources: [...resources],
+    };
     await this.gathering.add({ destination: bus, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
   }
 
@@ -42,7 +57,12 @@ export class EventBridgePublisher implements Publisher {
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, name = '' } = message.delivery;
     const detail = bytesOf(message);
-    const entry = { ...optionsOf(message.delivery), DetailType: name, Detail: detail.toString(), EventBusName: destination };
+    const entry = {
+      ...optionsOf(message.delivery),
+      DetailType: name,
+      Detail: detail.toString(),
+      EventBusName: destination,
+    };
     await this.gathering.add({ destination, bytes: detail.length + 1_000, entry });
   }
 
@@ -61,9 +81,15 @@ export class EventBridgePublisher implements Publisher {
     const fault = await this.buses.check(items[0]?.destination ?? 'default');
     if (fault !== null) return items.map(() => fault);
     try {
-      const { Entries: entries = [] } = await this.client.send(new PutEventsCommand({ Entries: items.map(({ entry }) => entry) }), inTime());
+      const { Entries: entries = [] } = await this.client.send(
+        new PutEventsCommand({ Entries: items.map(({ entry }) => entry) }),
+        inTime(),
+      );
       if (entries.length !== items.length) return items.map(toUnconfirmedFault);
-      return entries.map(({ EventId: id, ErrorCode: code, ErrorMessage: reason }) => toAnswer(code, reason) ?? (id ? null : toUnconfirmedFault()));
+      return entries.map(
+        ({ EventId: id, ErrorCode: code, ErrorMessage: reason }) =>
+          toAnswer(code, reason) ?? (id ? null : toUnconfirmedFault()),
+      );
     } catch (error) {
       throw toAwsFault(error);
     }

@@ -50,7 +50,8 @@ export class Gathering<Item extends Outgoing> {
   private async sendAll(all: readonly Waiting<Item>[]): Promise<BrokerFault | null> {
     let fault: BrokerFault | null = null;
     for (const part of this.inParts(all)) {
-      if (fault !== null) settleAll(part, fault); // what is kept in order must not overtake
+      if (fault !== null)
+        settleAll(part, fault); // what is kept in order must not overtake
       else if (part.some(({ item }) => this.options.isOrdered(item))) fault = await this.sendPart(part);
       else void this.sendPart(part);
     }
@@ -62,7 +63,9 @@ export class Gathering<Item extends Outgoing> {
     try {
       const answers = await this.options.send(part.map(({ item }) => item));
       part.forEach(({ settle }, index) => {
-        settle(answers[index] === undefined ? new BrokerFault('the broker did not answer for this message') : answers[index]);
+        settle(
+          answers[index] === undefined ? new BrokerFault('the broker did not answer for this message') : answers[index],
+        );
       });
       return answers.find((answer) => answer instanceof BrokerFault) ?? null;
     } catch (error) {

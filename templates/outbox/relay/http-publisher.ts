@@ -36,7 +36,13 @@ export class HttpPublisher implements Publisher {
 async function send(route: Extract<Route, { transport: 'http' }>, message: OutboxMessage): Promise<Response> {
   const headers = new Headers({ 'content-type': 'application/json', ...route.headers, eventId: message.id });
   try {
-    return await fetch(route.url, { method: route.method ?? 'POST', headers, body: message.payload, redirect: 'manual', signal: AbortSignal.timeout(requestTimeoutMs) });
+    return await fetch(route.url, {
+      method: route.method ?? 'POST',
+      headers,
+      body: message.payload,
+      redirect: 'manual',
+      signal: AbortSignal.timeout(requestTimeoutMs),
+    });
   } catch (error) {
     throw new BrokerFault(reasonOf((error as { cause?: unknown }).cause ?? error));
   }

@@ -12,19 +12,29 @@ const lookAgainMs = 100;
  * Locks the next rows that may be published: those before which no earlier one of their aggregate waits for anything. An
  * aggregate that is held up is left out of the next looks for a moment, so that it does not keep the others from being found.
  */
-export async function claimInOrder(transaction: Transaction, limits: ClaimLimits, heldUp: HeldUp, afterFailed: 'block' | 'skip'): Promise<readonly RowInOrder[]> {
+export async function claimInOrder(
+  transaction: Transaction,
+  limits: ClaimLimits,
+  heldUp: HeldUp,
+  afterFailed: 'block' | 'skip',
+): Promise<readonly RowInOrder[]> {
   const now = performance.now();
   for (const [aggregate, until] of heldUp) if (until <= now) heldUp.delete(aggregate);
   for (;;) {
     const exceptAggregates = [...heldUp.keys()];
     const rows = new Map((await claimRowsInOrder(transaction, limits, exceptAggregates)).map((row) => [row.id, row]));
     if (rows.size === 0) return [];
-    const places = await readOrder(transaction, [...rows.keys()], { cutOverAt: limits.from, exceptAggregates, afterFailed });
+    const places = await readOrder(transaction, [...rows.keys()], {
+      cutOverAt: limits.from,
+      exceptAggregates,
+      afterFailed,
+    });
     const stopped = new Map<string, number>();
     const ready: RowInOrder[] = [];
     for (const { id, aggregate } of places) {
       const row = rows.get(id); // none: it is failed, or another relay has it
-      if (row === undefined || row.waitMs > 0 || limits.exceptTypes.includes(row.type)) stopped.set(aggregate, now + lookAgainMs);
+      if (row === undefined || row.waitMs > 0 || limits.exceptTypes.includes(row.type))
+        stopped.set(aggregate, now + lookAgainMs);
       else if (limits.isFirstTry && row.attempts > 0 && !stopped.has(aggregate)) stopped.set(aggregate, now); // its turn is the next one
       const until = stopped.get(aggregate);
       if (row !== undefined && until !== undefined) heldUp.set(aggregate, until);
@@ -41,7 +51,11 @@ export function headsOf(rows: readonly RowInOrder[]): readonly RowInOrder[] {
 }
 
 /** Publishes the first message of each aggregate together, then the second of those whose first one was sent, and so on. */
-export async function publishInOrder(rows: readonly RowInOrder[], publish: (heads: readonly RowInOrder[]) => Promise<BatchResult>, limitMs: number): Promise<BatchResult> {
+export async function publishInOrder(
+  rows: readonly RowInOrder[],
+  publish: (heads: readonly RowInOrder[]) => Promise<BatchResult>,
+  limitMs: number,
+): Promise<BatchResult> {
   const endsAt = performance.now() + limitMs;
   const results: BatchResult[] = [];
   let waiting = rows;
@@ -59,7 +73,9 @@ export async function publishInOrder(rows: readonly RowInOrder[], publish: (head
     faulty: results.flatMap((result) => result.faulty),
     full: results.flatMap((result) => result.full ?? []),
     unknown: results.flatMap((result) => result.unknown),
-    answered: [...new Set(results.flatMap((result) => result.answered))].filter((broker) => !down.some((one) => one.broker === broker)),
+    answered: [...new Set(results.flatMap((result) => result.answered))].filter(
+      (broker) => !down.some((one) => one.broker === broker),
+    ),
     down,
     heldBack: waiting.length,
   };

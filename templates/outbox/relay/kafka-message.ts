@@ -24,7 +24,10 @@ export function toKafkaMessage(route: Extract<Route, { transport: 'kafka' }>, me
 
 /** The message as the service passed it to its producer. */
 export function toCapturedKafkaMessage(message: CapturedOutboxMessage): KafkaMessage {
-  const { partition, timestamp } = optionsOf(message.delivery) as { readonly partition?: number; readonly timestamp?: string | number };
+  const { partition, timestamp } = optionsOf(message.delivery) as {
+    readonly partition?: number;
+    readonly timestamp?: string | number;
+  };
   return {
     key: storedKeyOf(message.delivery),
     value: contentOf(message),

@@ -1,5 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Kafka, logLevel, Partitioners, type KafkaConfig, type PartitionerArgs, type Producer, type ProducerConfig, type ProducerRecord, type RecordMetadata } from 'kafkajs';
+import {
+  Kafka,
+  logLevel,
+  Partitioners,
+  type KafkaConfig,
+  type PartitionerArgs,
+  type Producer,
+  type ProducerConfig,
+  type ProducerRecord,
+  type RecordMetadata,
+} from 'kafkajs';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { optionsOf } from './captured.js';
@@ -24,12 +34,26 @@ interface Placement {
 const limits = { count: 10_000, bytes: 900_000 };
 
 /** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
-const messageFaults: readonly unknown[] = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP', 'POLICY_VIOLATION'];
-const topicFaults: readonly unknown[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'TOPIC_AUTHORIZATION_FAILED'];
+const messageFaults: readonly unknown[] = [
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'POLICY_VIOLATION',
+];
+const topicFaults: readonly unknown[] = [
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'INVALID_TOPIC_EXCEPTION',
+  'TOPIC_AUTHORIZATION_FAILED',
+];
 
 const gzip = 1;
 
-const staleMetadataFaults: readonly unknown[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'LEADER_NOT_AVAILABLE', 'NOT_LEADER_FOR_PARTITION'];
+const staleMetadataFaults: readonly unknown[] = [
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'LEADER_NOT_AVAILABLE',
+  'NOT_LEADER_FOR_PARTITION',
+];
 const retryDelaysMs: readonly number[] = [300, 600];
 
 /** Publishes to Kafka with kafkajs: the messages of one topic by one request, confirmed by all replicas that are in sync. */
@@ -41,7 +65,11 @@ export class KafkajsPublisher implements Publisher {
   });
   private readonly placements = new WeakMap<object, Placement>();
   private last: Promise<unknown> = Promise.resolve();
-  private readonly gathering = new Gathering<Sending>({ limits, isOrdered: () => true, send: (items) => this.sendInTurn(items) });
+  private readonly gathering = new Gathering<Sending>({
+    limits,
+    isOrdered: () => true,
+    send: (items) => this.sendInTurn(items),
+  });
 
   /** What the service gives to `new Kafka(…)` and, if anything, to `kafka.producer(…)`: the partitioner decides which partition a key has. */
   constructor(
@@ -55,7 +83,11 @@ export class KafkajsPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'kafka') throw new Error(`'${message.type}' does not go to Kafka`);
-    await this.gathering.add({ destination: route.topic, bytes: Buffer.byteLength(message.payload), message: toKafkaMessage(route, message) });
+    await this.gathering.add({
+      destination: route.topic,
+      bytes: Buffer.byteLength(message.payload),
+      message: toKafkaMessage(route, message),
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -64,7 +96,12 @@ export class KafkajsPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { compression } = optionsOf(message.delivery) as Pick<Sending, 'compression'>;
-    await this.gathering.add({ destination: message.delivery.destination, bytes: Buffer.byteLength(message.payload), message: toCapturedKafkaMessage(message), compression });
+    await this.gathering.add({
+      destination: message.delivery.destination,
+      bytes: Buffer.byteLength(message.payload),
+      message: toCapturedKafkaMessage(message),
+      compression,
+    });
   }
 
   reset(): Promise<void> {
@@ -106,8 +143,18 @@ export class KafkajsPublisher implements Publisher {
    * so it drops the messages whose leader has moved to one of them, and still resolves. An idempotent producer requires retries.
    */
   private make(): Producer {
-    const kafka = new Kafka({ logLevel: logLevel.NOTHING, requestTimeout: 4_500, retry: { initialRetryTime: 300, retries: 2 }, ...this.config });
-    return kafka.producer({ ...this.producerConfig, retry: { retries: 0 }, idempotent: false, createPartitioner: () => this.createPartitioner() });
+    const kafka = new Kafka({
+      logLevel: logLevel.NOTHING,
+      requestTimeout: 4_500,
+      retry: { initialRetryTime: 300, retries: 2 },
+      ...this.config,
+    });
+    return kafka.producer({
+      ...this.producerConfig,
+      retry: { retries: 0 },
+      idempotent: false,
+      createPartitioner: () => this.createPartitioner(),
+    });
   }
 
   /** Wraps the service's partitioner to record its choice: Kafka acknowledges partitions, not messages. */
@@ -115,7 +162,10 @@ export class KafkajsPublisher implements Publisher {
     const choose = (this.producerConfig.createPartitioner ?? Partitioners.DefaultPartitioner)();
     return (args) => {
       const partition = Number(choose(args));
-      this.placements.set(args.message, { partition, exists: args.partitionMetadata.some(({ partitionId }) => partitionId === partition) });
+      this.placements.set(args.message, {
+        partition,
+        exists: args.partitionMetadata.some(({ partitionId }) => partitionId === partition),
+      });
       return partition;
     };
   }
@@ -150,7 +200,8 @@ function isMetadataStale(error: unknown): boolean {
 
 /** kafkajs silently skips a message for a partition that the topic lacks. */
 function toAnswer(topic: string, placement: Placement | undefined, acknowledged: readonly RecordMetadata[]): Answer {
-  if (acknowledged.some(({ partition, errorCode }) => partition === placement?.partition && errorCode === 0)) return null;
+  if (acknowledged.some(({ partition, errorCode }) => partition === placement?.partition && errorCode === 0))
+    return null;
   if (placement?.exists === false) return new Error(`the topic '${topic}' has no partition ${placement.partition}`);
   return new BrokerFault('Kafka did not acknowledge this message');
 }
@@ -160,5 +211,7 @@ function refusalIn(error: unknown): { readonly message: string; readonly isOfTop
   if (!(error instanceof Error)) return null;
   const { type, cause } = error as { type?: unknown; cause?: unknown };
   const isOfTopic = topicFaults.includes(type);
-  return isOfTopic || messageFaults.includes(type) || error instanceof TypeError ? { message: error.message, isOfTopic } : refusalIn(cause);
+  return isOfTopic || messageFaults.includes(type) || error instanceof TypeError
+    ? { message: error.message, isOfTopic }
+    : refusalIn(cause);
 }

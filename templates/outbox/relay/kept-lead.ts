@@ -46,7 +46,8 @@ export class KeptLead implements Leader {
   private async ask(): Promise<boolean> {
     this.isHeld = await this.take();
     clearTimeout(this.beat);
-    if ((this.isHeld || this.isUnknown) && performance.now() < this.keepUntil) this.beat = setTimeout(() => void this.ask(), this.times.leaseMs / 3).unref();
+    if ((this.isHeld || this.isUnknown) && performance.now() < this.keepUntil)
+      this.beat = setTimeout(() => void this.ask(), this.times.leaseMs / 3).unref();
     return this.isHeld;
   }
 
@@ -57,7 +58,11 @@ export class KeptLead implements Leader {
       this.isUnknown = false;
       return isMine;
     } catch (error) {
-      if (!this.isUnknown) jsonLog('warn', 'leader-unknown', { reason: reasonOf(error), meaning: 'no relay works until that can be told' });
+      if (!this.isUnknown)
+        jsonLog('warn', 'leader-unknown', {
+          reason: reasonOf(error),
+          meaning: 'no relay works until that can be told',
+        });
       this.isUnknown = true;
       await this.lead.reset();
       return false;

@@ -13,7 +13,10 @@ export interface Leader {
 }
 
 /** The id of the row by which this service's relays agree on who leads. Services that share an outbox each need their own. */
-export const leadId = createHash('sha256').update('example-service').digest('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+export const leadId = createHash('sha256')
+  .update('example-service')
+  .digest('hex')
+  .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
 
 export interface LeadTimes {
   /** After so long a relay that died is replaced. */

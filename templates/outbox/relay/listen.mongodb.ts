@@ -18,7 +18,10 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
     const opened = await openDatabase(url);
     close = () => opened.close();
     await inTransaction(opened.database, async (session) => {
-      const changes = collectionOf(session, outbox).watch([{ $match: { operationType: 'insert' } }, { $project: { operationType: 1 } }], { session });
+      const changes = collectionOf(session, outbox).watch(
+        [{ $match: { operationType: 'insert' } }, { $project: { operationType: 1 } }],
+        { session },
+      );
       while (await changes.hasNext()) if ((await changes.next()).operationType === 'insert') wake();
     });
   };

@@ -27,7 +27,9 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
     retry = setTimeout(open, retryMs);
   };
   const open = (): void => {
-    connect(url, wake, again).then((connected) => { client = connected; }, again);
+    connect(url, wake, again).then((connected) => {
+      client = connected;
+    }, again);
   };
   open();
   return async () => {
@@ -39,7 +41,10 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
 
 async function connect(url: string, wake: () => void, lost: (reason: unknown) => void): Promise<Client> {
   const driver: string = 'pg'; // what the service's own library stands on; its types may not be there
-  const loaded = (await import(driver)) as { readonly default?: { readonly Client: PgClient }; readonly Client?: PgClient };
+  const loaded = (await import(driver)) as {
+    readonly default?: { readonly Client: PgClient };
+    readonly Client?: PgClient;
+  };
   const PgClient = loaded.default?.Client ?? loaded.Client;
   if (PgClient === undefined) throw new Error("the driver 'pg' has no Client");
   const client = new PgClient({ connectionString: url, keepAlive: true });

@@ -5,7 +5,9 @@ export type Log = (level: 'info' | 'warn' | 'error', event: string, fields?: Log
 
 /** One JSON object per line on standard output. */
 export const jsonLog: Log = (level, event, fields = {}) => {
-  process.stdout.write(`${JSON.stringify({ time: new Date().toISOString(), level, event: `outbox-relay.${event}`, ...fields })}\n`);
+  process.stdout.write(
+    `${JSON.stringify({ time: new Date().toISOString(), level, event: `outbox-relay.${event}`, ...fields })}\n`,
+  );
 };
 
 /**
@@ -13,7 +15,13 @@ export const jsonLog: Log = (level, event, fields = {}) => {
  * the stack alone: beside it, there may be an address with its password.
  */
 export function logConsole(): void {
-  for (const [method, level] of [['debug', 'info'], ['log', 'info'], ['info', 'info'], ['warn', 'warn'], ['error', 'error']] as const) {
+  for (const [method, level] of [
+    ['debug', 'info'],
+    ['log', 'info'],
+    ['info', 'info'],
+    ['warn', 'warn'],
+    ['error', 'error'],
+  ] as const) {
     console[method] = (...words: unknown[]) => {
       jsonLog(level, 'printed', { text: format(...words.map((word) => (word instanceof Error ? word.stack : word))) });
     };

@@ -26,7 +26,18 @@ runProcess(readRelayOptions, async (options) => {
   const opened = await openDatabase(setting('DATABASE_URL', exampleUrl));
   const created = await providers.use((find) => {
     const publishers = createPublishers(find);
-    return { publishers, relay: new Relay({ database: opened.database, routes, capturedRoutes, publishers, options, metrics, log: jsonLog }) };
+    return {
+      publishers,
+      relay: new Relay({
+        database: opened.database,
+        routes,
+        capturedRoutes,
+        publishers,
+        options,
+        metrics,
+        log: jsonLog,
+      }),
+    };
   });
   providers.logSkippedHooks();
   const close = async (): Promise<void> => {

@@ -16,5 +16,10 @@ runProcess(readRelayOptions, async (options) => {
   const publishers = createPublishers(() => undefined);
   const { database, close } = await openDatabase(url);
   const metrics = new RelayMetrics();
-  return { relay: new Relay({ database, routes, capturedRoutes, publishers, options, metrics, log: jsonLog }), publishers, metrics, close };
+  return {
+    relay: new Relay({ database, routes, capturedRoutes, publishers, options, metrics, log: jsonLog }),
+    publishers,
+    metrics,
+    close,
+  };
 });

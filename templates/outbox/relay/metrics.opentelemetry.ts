@@ -16,21 +16,31 @@ const counters = {
   outbox_samples_total: 'Times that the gauges were read from the database.',
 } as const;
 
-const latency = { description: 'Time from storing a message until the broker confirmed it.', advice: { explicitBucketBoundaries: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600] } };
+const latency = {
+  description: 'Time from storing a message until the broker confirmed it.',
+  advice: {
+    explicitBucketBoundaries: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600],
+  },
+};
 
 /** The relay's figures, by OpenTelemetry. Its SDK has to be started before: `node --require` your instrumentation, also for the relay's own process. */
 export class RelayMetrics {
   private readonly meter = metrics.getMeter('outbox-relay');
   private readonly histogram = this.meter.createHistogram('outbox_publish_latency_seconds', latency);
   private readonly values = new Map<keyof typeof gauges, number>();
-  private readonly counters = new Map(Object.entries(counters).map(([name, description]) => [name, this.meter.createCounter(name, { description })]));
+  private readonly counters = new Map(
+    Object.entries(counters).map(([name, description]) => [name, this.meter.createCounter(name, { description })]),
+  );
 
   constructor() {
     for (const [name, description] of Object.entries(gauges) as [keyof typeof gauges, string][]) {
       this.set(name, 0);
-      this.meter.createObservableGauge(name, { description }).addCallback((result) => result.observe(this.values.get(name) ?? 0));
+      this.meter
+        .createObservableGauge(name, { description })
+        .addCallback((result) => result.observe(this.values.get(name) ?? 0));
     }
-    for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.add(name, 0);
+    for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const)
+      this.add(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 

@@ -10,19 +10,30 @@ const gauges = {
 const counters = {
   outbox_failed_total: { help: 'Messages that this relay gave up on.', labelNames: [] },
   outbox_published_total: { help: 'Messages that the broker confirmed.', labelNames: ['type'] },
-  outbox_dropped_total: { help: 'Messages of low priority that this relay dropped while it was behind.', labelNames: ['type'] },
-  outbox_publish_errors_total: { help: 'Publishes that failed, by what was at fault: message or broker.', labelNames: ['fault'] },
+  outbox_dropped_total: {
+    help: 'Messages of low priority that this relay dropped while it was behind.',
+    labelNames: ['type'],
+  },
+  outbox_publish_errors_total: {
+    help: 'Publishes that failed, by what was at fault: message or broker.',
+    labelNames: ['fault'],
+  },
   outbox_database_errors_total: { help: 'Claims, updates and samples of the outbox that failed.', labelNames: [] },
   outbox_samples_total: { help: 'Times that the gauges were read from the database.', labelNames: [] },
 } as const;
 
-const latency = { name: 'outbox_publish_latency_seconds', help: 'Time from storing a message until the broker confirmed it.', buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600] };
+const latency = {
+  name: 'outbox_publish_latency_seconds',
+  help: 'Time from storing a message until the broker confirmed it.',
+  buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600],
+};
 
 /** The relay's figures, in the registry that the service has for its own: an endpoint that shows that one shows them, too. */
 export class RelayMetrics {
   constructor() {
     for (const name of Object.keys(gauges) as (keyof typeof gauges)[]) this.set(name, 0);
-    for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.add(name, 0);
+    for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const)
+      this.add(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 

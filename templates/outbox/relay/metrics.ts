@@ -15,7 +15,11 @@ const help = {
 
 export type MetricName = keyof typeof help;
 
-const latency = { name: 'outbox_publish_latency_seconds', help: 'Time from storing a message until the broker confirmed it.', buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600] };
+const latency = {
+  name: 'outbox_publish_latency_seconds',
+  help: 'Time from storing a message until the broker confirmed it.',
+  buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600],
+};
 
 /** The relay's figures in Prometheus' text format. */
 export class RelayMetrics {
@@ -24,7 +28,16 @@ export class RelayMetrics {
   private readonly observed = { count: 0, sum: 0 };
 
   constructor() {
-    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_count', 'outbox_unrouted_seconds', 'outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.set(name, 0);
+    for (const name of [
+      'outbox_pending_seconds',
+      'outbox_pending_count',
+      'outbox_failed_count',
+      'outbox_unrouted_seconds',
+      'outbox_failed_total',
+      'outbox_database_errors_total',
+      'outbox_samples_total',
+    ] as const)
+      this.set(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 
@@ -52,7 +65,8 @@ export class RelayMetrics {
     const { count, sum } = this.observed;
     if (count > 0) {
       lines.push(`# HELP ${latency.name} ${latency.help}`, `# TYPE ${latency.name} histogram`);
-      for (const bucket of [...this.buckets, { bound: '+Inf', count }]) lines.push(`${latency.name}_bucket{le="${bucket.bound}"} ${bucket.count}`);
+      for (const bucket of [...this.buckets, { bound: '+Inf', count }])
+        lines.push(`${latency.name}_bucket{le="${bucket.bound}"} ${bucket.count}`);
       lines.push(`${latency.name}_sum ${sum}`, `${latency.name}_count ${count}`);
     }
     return `${lines.join('\n')}\n`;
@@ -60,6 +74,8 @@ export class RelayMetrics {
 }
 
 function series(name: MetricName, labels: Labels): string {
-  const pairs = Object.entries(labels).map(([label, value]) => `${label}="${value.replace(/["\\\n]/g, (c) => (c === '\n' ? '\\n' : `\\${c}`))}"`);
+  const pairs = Object.entries(labels).map(
+    ([label, value]) => `${label}="${value.replace(/["\\\n]/g, (c) => (c === '\n' ? '\\n' : `\\${c}`))}"`,
+  );
   return pairs.length === 0 ? name : `${name}{${pairs.join(',')}}`;
 }

@@ -13,7 +13,9 @@ export function serveMonitoring(port: number, relay: Relay, metrics: RelayMetric
         (error: unknown) => response.writeHead(500, { 'content-type': 'text/plain' }).end(`${String(error)}\n`),
       );
     } else if (path === '/healthz') {
-      response.writeHead(relay.isAlive() ? 200 : 503, { 'content-type': 'text/plain' }).end(relay.isAlive() ? 'ok\n' : 'stalled\n');
+      response
+        .writeHead(relay.isAlive() ? 200 : 503, { 'content-type': 'text/plain' })
+        .end(relay.isAlive() ? 'ok\n' : 'stalled\n');
     } else {
       response.writeHead(404, { 'content-type': 'text/plain' }).end('not found\n');
     }

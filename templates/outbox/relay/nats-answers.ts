@@ -8,5 +8,7 @@ export function assertStored(reply: { readonly stream?: unknown; readonly seq?: 
 
 /** Tells a stream that has reached one of its limits from a server that is down. */
 export function toServerFault(reason: string): BrokerFault {
-  return /^maximum (?:messages|bytes)\b.* exceeded/.test(reason) ? new DestinationFull(reason) : new BrokerFault(reason);
+  return /^maximum (?:messages|bytes)\b.* exceeded/.test(reason)
+    ? new DestinationFull(reason)
+    : new BrokerFault(reason);
 }

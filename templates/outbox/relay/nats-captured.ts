@@ -27,7 +27,8 @@ export function toNatsMessage(message: CapturedOutboxMessage, headers: () => Nat
 }
 
 export function fillHeaders<Headers extends NatsHeaders>(headers: Headers, fields: Fields): Headers {
-  for (const [name, values] of Object.entries(fields)) for (const value of [values].flat()) headers.append(name, String(value));
+  for (const [name, values] of Object.entries(fields))
+    for (const value of [values].flat()) headers.append(name, String(value));
   return headers;
 }
 
@@ -47,13 +48,17 @@ const denials = new WeakMap<CoreConnection, Map<string, number>>();
  * Publishes without JetStream, and resolves when the server has read the message. A missing permission is reported only as a
  * status of the connection, which arrives before the answer to the flush.
  */
-export async function publishToCore(connection: CoreConnection, { subject, data, options }: NatsMessage): Promise<void> {
+export async function publishToCore(
+  connection: CoreConnection,
+  { subject, data, options }: NatsMessage,
+): Promise<void> {
   const denied = denials.get(connection) ?? watchDenials(connection);
   const before = denied.get(subject);
   connection.publish(subject, data, options);
   await connection.flush();
   await nextTurn();
-  if (denied.get(subject) !== before) throw new PublishDenied(`NATS refused it: no permission to publish to '${subject}'`);
+  if (denied.get(subject) !== before)
+    throw new PublishDenied(`NATS refused it: no permission to publish to '${subject}'`);
 }
 
 function watchDenials(connection: CoreConnection): Map<string, number> {

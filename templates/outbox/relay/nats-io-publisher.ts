@@ -68,7 +68,11 @@ export class NatsIoPublisher implements Publisher {
 /** The client wraps what the connection said. A stream answers 400 when the message does not fit it. */
 function toFault(error: unknown, subject: string): Error {
   const { cause } = error as { cause?: unknown };
-  if (cause instanceof errors.RequestError && cause.isNoResponders()) return new Error(`no stream takes it (subject '${subject}')`);
-  const isOfMessage = error instanceof JetStreamApiError ? error.status === 400 : [error, cause].some((one) => messageFaults.some((kind) => one instanceof kind));
+  if (cause instanceof errors.RequestError && cause.isNoResponders())
+    return new Error(`no stream takes it (subject '${subject}')`);
+  const isOfMessage =
+    error instanceof JetStreamApiError
+      ? error.status === 400
+      : [error, cause].some((one) => messageFaults.some((kind) => one instanceof kind));
   return isOfMessage ? new Error(`NATS refused it: ${reasonOf(error)}`) : toServerFault(reasonOf(error));
 }

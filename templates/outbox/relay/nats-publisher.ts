@@ -62,7 +62,13 @@ export class NatsPublisher implements Publisher {
 }
 
 /** Codes of what is wrong with a message, its subject or its permission; a stream answers 400. */
-const messageFaults: readonly unknown[] = ['MAX_PAYLOAD_EXCEEDED', 'BAD_SUBJECT', 'BAD_HEADER', 'PERMISSIONS_VIOLATION', '400'];
+const messageFaults: readonly unknown[] = [
+  'MAX_PAYLOAD_EXCEEDED',
+  'BAD_SUBJECT',
+  'BAD_HEADER',
+  'PERMISSIONS_VIOLATION',
+  '400',
+];
 
 function toFault(error: unknown, subject: string): Error {
   const { code, api_error: answer } = error as { code?: unknown; api_error?: { readonly description: string } };

@@ -14,21 +14,32 @@ export interface CapturedEmit {
 /** Builds the pattern and the record that the service passed to `emit`. */
 export async function toCapturedEmit(message: CapturedOutboxMessage): Promise<CapturedEmit> {
   const { delivery } = message;
-  const { pattern, record, fields = {} } = optionsOf(delivery) as { readonly pattern?: string; readonly record?: string; readonly fields?: Fields };
+  const {
+    pattern,
+    record,
+    fields = {},
+  } = optionsOf(delivery) as { readonly pattern?: string; readonly record?: string; readonly fields?: Fields };
   const { eventId = idInBody(message) ?? message.id } = (fields['headers'] ?? headersOf(delivery)) as Fields;
-  return { pattern: pattern === undefined ? delivery.destination : toPattern(pattern, delivery.destination), data: await toData(message, record, fields), eventId };
+  return {
+    pattern: pattern === undefined ? delivery.destination : toPattern(pattern, delivery.destination),
+    data: await toData(message, record, fields),
+    eventId,
+  };
 }
 
 /** A body that had an `eventId` has kept it, and the service's own copy may have no header. */
 function idInBody({ payload }: CapturedOutboxMessage): string | undefined {
   const { eventId } = (JSON.parse(payload) ?? {}) as Fields;
-  return typeof eventId === 'string' && /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i.test(eventId) ? eventId : undefined;
+  return typeof eventId === 'string' && /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i.test(eventId)
+    ? eventId
+    : undefined;
 }
 
 /** The route has allowed the destination, so a stored pattern must not lead elsewhere. */
 function toPattern(text: string, destination: string): unknown {
   const pattern: unknown = JSON.parse(text);
-  if (normalize(pattern) !== destination) throw new Error(`its pattern ${text} is not its destination '${destination}'`);
+  if (normalize(pattern) !== destination)
+    throw new Error(`its pattern ${text} is not its destination '${destination}'`);
   return pattern;
 }
 
@@ -61,6 +72,8 @@ async function toData(message: CapturedOutboxMessage, record: string | undefined
 /** The packages are named by variables, because only a service that uses NATS has one: the second since Nest 12. */
 async function emptyNatsHeaders(): Promise<Parameters<typeof fillHeaders>[0]> {
   const [older, newer]: readonly [string, string] = ['nats', '@nats-io/transport-node'];
-  const { headers } = (await import(older).catch(() => import(newer))) as { readonly headers: () => Parameters<typeof fillHeaders>[0] };
+  const { headers } = (await import(older).catch(() => import(newer))) as {
+    readonly headers: () => Parameters<typeof fillHeaders>[0];
+  };
   return headers();
 }

@@ -44,7 +44,9 @@ export async function deliver(delivery: Delivery, emit: () => Promise<unknown>):
   const answers: Promise<unknown>[] = [];
   await current.run({ delivery, answers }, emit);
   if (answers.length === 0) {
-    throw new MessageRejected("the Nest client did not publish it through its own channel or producer, so nothing confirms it: add a publisher for this client to 'publishers.ts'");
+    throw new MessageRejected(
+      "the Nest client did not publish it through its own channel or producer, so nothing confirms it: add a publisher for this client to 'publishers.ts'",
+    );
   }
   await Promise.all(answers);
 }

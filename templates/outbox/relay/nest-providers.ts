@@ -30,9 +30,17 @@ export class NestProviders {
     const config = new ApplicationConfig();
     const container = new NestContainer(config);
     // Early versions of Nest 9 have no inspector.
-    const { GraphInspector } = nest as { readonly GraphInspector?: new (container: NestContainer) => unknown; readonly NestFactory: unknown };
+    const { GraphInspector } = nest as {
+      readonly GraphInspector?: new (container: NestContainer) => unknown;
+      readonly NestFactory: unknown;
+    };
     const inspector = GraphInspector === undefined ? [] : [new GraphInspector(container)];
-    const scanner = Reflect.construct(DependenciesScanner, [container, new MetadataScanner(), ...inspector, config]) as DependenciesScanner;
+    const scanner = Reflect.construct(DependenciesScanner, [
+      container,
+      new MetadataScanner(),
+      ...inspector,
+      config,
+    ]) as DependenciesScanner;
     await scanner.scan(rootModule);
     const providers = new NestProviders(container);
     for (const module of container.getModules().values()) {
@@ -62,10 +70,15 @@ export class NestProviders {
 
   /** Logs the providers that were created as dependencies and have start hooks, which were not called. */
   logSkippedHooks(): void {
-    const skipped = [...this.created].filter(({ instance }) => !this.started.has(instance) && startHooks.some((name) => hookOf(instance, name) !== null));
+    const skipped = [...this.created].filter(
+      ({ instance }) => !this.started.has(instance) && startHooks.some((name) => hookOf(instance, name) !== null),
+    );
     if (skipped.length === 0) return;
     const providers = skipped.map(({ name }) => String(name));
-    jsonLog('warn', 'hooks-skipped', { providers, remedy: "if the relay needs the lifecycle hooks of one of them, ask for it with find() in 'publishers.ts'" });
+    jsonLog('warn', 'hooks-skipped', {
+      providers,
+      remedy: "if the relay needs the lifecycle hooks of one of them, ask for it with find() in 'publishers.ts'",
+    });
   }
 
   async close(): Promise<void> {
@@ -74,7 +87,8 @@ export class NestProviders {
 
   private find(token: Parameters<FindProvider>[0]): unknown {
     const wrapper = this.wrappersOf(token).slice(-1)[0]; // of several, Nest's `get` takes the last
-    if (wrapper === undefined || this.ready.has(wrapper)) return new NestApplicationContext(this.container).get<unknown>(token, { strict: false });
+    if (wrapper === undefined || this.ready.has(wrapper))
+      return new NestApplicationContext(this.container).get<unknown>(token, { strict: false });
     if (!this.requested.has(wrapper)) {
       // One after another: providers can share dependencies.
       const starting = Promise.all(this.requested.values()).then(() => this.start(wrapper));
@@ -106,7 +120,8 @@ export class NestProviders {
     if (!wrapper.isTransient) await this.injector.loadProvider(wrapper, wrapper.host);
     const properties = (wrapper.getPropertiesMetadata() ?? []).map((property) => property.wrapper);
     // An optional dependency that is missing leaves a hole in the list.
-    for (const dependency of [...Object.values(wrapper.getCtorMetadata() ?? []), ...properties]) await this.create(dependency);
+    for (const dependency of [...Object.values(wrapper.getCtorMetadata() ?? []), ...properties])
+      await this.create(dependency);
   }
 }
 

@@ -6,7 +6,15 @@ import { jsonLog } from './log.js';
 import { toCapturedEmit, type CapturedEmit } from './nest-captured.js';
 import { enableConfirms } from './nest-confirms.js';
 import { deliver, MessageRejected } from './nest-delivery.js';
-import { BrokerFault, DestinationFull, reasonOf, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
+import {
+  BrokerFault,
+  DestinationFull,
+  reasonOf,
+  within,
+  type CapturedOutboxMessage,
+  type OutboxMessage,
+  type Publisher,
+} from './publisher.js';
 
 type NestRoute = Extract<Route, { transport: 'nest' }>;
 
@@ -18,7 +26,8 @@ interface Sending extends CapturedEmit {
 const connectTimeoutMs = 5_000;
 
 /** How these clients and their drivers word the loss of a connection; the ones with a `code` are told by that. */
-const connectionWords = /connection|connect |channel (?:closed|ended)|channel is (?:closed|closing)|socket|disconnect|client (?:closed|ended)|offline|broker/i;
+const connectionWords =
+  /connection|connect |channel (?:closed|ended)|channel is (?:closed|closing)|socket|disconnect|client (?:closed|ended)|offline|broker/i;
 const connectionCodes = /^(?:ECONN|EPIPE|ETIMEDOUT|ENOTFOUND|EHOST|ENET|EAI_|CONNECTION|TIMEOUT|DISCONNECT)/;
 
 /**
@@ -44,18 +53,35 @@ export class NestPublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'nest') throw new Error(`'${message.type}' does not go through a Nest client`);
     const data: unknown = route.body === 'text' ? message.payload : JSON.parse(message.payload);
-    await this.send({ broker: brokerName(route.client), pattern: route.pattern, data, eventId: message.id, isMandatory: route.options?.mandatory ?? true }, message);
+    await this.send(
+      {
+        broker: brokerName(route.client),
+        pattern: route.pattern,
+        data,
+        eventId: message.id,
+        isMandatory: route.options?.mandatory ?? true,
+      },
+      message,
+    );
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
     if (route.transport !== 'nest') return null;
     if (route.findClient !== undefined) return this.registerFound(route, route.findClient);
-    if (route.client === undefined) throw new Error("the route has no 'client': set it to the injection token of the ClientProxy.");
+    if (route.client === undefined)
+      throw new Error("the route has no 'client': set it to the injection token of the ClientProxy.");
     return this.register(route.client);
   }
 
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    await this.send({ ...(await toCapturedEmit(message)), broker: brokerName(route.findClient === undefined ? (route.client ?? '') : route.type), isMandatory: route.options?.mandatory ?? true }, message);
+    await this.send(
+      {
+        ...(await toCapturedEmit(message)),
+        broker: brokerName(route.findClient === undefined ? (route.client ?? '') : route.type),
+        isMandatory: route.options?.mandatory ?? true,
+      },
+      message,
+    );
   }
 
   private register(token: NestRoute['client']): string {
@@ -104,15 +130,26 @@ export class NestPublisher implements Publisher {
     for (const client of Array.from(this.own)) await client.close();
   }
 
-  private async emit(client: ClientProxy, { broker, pattern, data, eventId, isMandatory }: Sending, id: string): Promise<void> {
-    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(pattern, toData(client, data, typeof eventId === 'string' ? eventId : id)), { defaultValue: undefined });
+  private async emit(
+    client: ClientProxy,
+    { broker, pattern, data, eventId, isMandatory }: Sending,
+    id: string,
+  ): Promise<void> {
+    const emit = (): Promise<unknown> =>
+      lastValueFrom(
+        client.emit<unknown, unknown>(pattern, toData(client, data, typeof eventId === 'string' ? eventId : id)),
+        { defaultValue: undefined },
+      );
     if (await enableConfirms(client)) {
       await deliver({ id, headers: { eventId }, isMandatory }, emit);
       return;
     }
     if (!this.warned.has(client)) {
       this.warned.add(client);
-      jsonLog('warn', 'unconfirmed-transport', { broker, meaning: 'rows are marked sent without proof that a broker has stored the message' });
+      jsonLog('warn', 'unconfirmed-transport', {
+        broker,
+        meaning: 'rows are marked sent without proof that a broker has stored the message',
+      });
     }
     await emit();
     if (client instanceof ClientNats) await flush(client);

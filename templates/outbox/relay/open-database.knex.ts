@@ -8,6 +8,11 @@ const log = { warn: () => undefined, error: () => undefined };
 /** The relay works in one transaction at a time. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
   // As an ES module Knex has no other export, and as CommonJS it has this one, too.
-  const database = knexPackage.default({ client: url.startsWith('postgres') ? 'pg' : 'mysql2', connection: url, pool: { min: 0, max: 1 }, log });
+  const database = knexPackage.default({
+    client: url.startsWith('postgres') ? 'pg' : 'mysql2',
+    connection: url,
+    pool: { min: 0, max: 1 },
+    log,
+  });
   return Promise.resolve({ database, close: () => database.destroy() });
 }

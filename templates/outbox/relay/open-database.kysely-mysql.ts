@@ -5,6 +5,8 @@ import type { OpenDatabase } from './process.js';
 
 /** The relay works in one transaction at a time. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  const database = new Kysely<unknown>({ dialect: new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 1 }) }) });
+  const database = new Kysely<unknown>({
+    dialect: new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 1 }) }),
+  });
   return Promise.resolve({ database, close: () => database.destroy() });
 }

@@ -71,7 +71,8 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
     const text = env[name];
     if (text === undefined || text === '') return fallback;
     const value = Number(text);
-    if (!Number.isInteger(value) || value < least) faults.push(`${name} is '${text}'; a whole number of at least ${least} is expected.`);
+    if (!Number.isInteger(value) || value < least)
+      faults.push(`${name} is '${text}'; a whole number of at least ${least} is expected.`);
     return value;
   };
   const word = <Word extends string>(name: string, words: readonly [Word, ...Word[]]): Word => {
@@ -83,8 +84,10 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
   const listenUrl = env['OUTBOX_LISTEN_URL'] ?? '';
   const leader = word('OUTBOX_LEADER', ['off', 'on', ...new Set(leaders.map(([name]) => name))]);
   const leaderUrl = env['OUTBOX_LEADER_URL'] ?? '';
-  if (/^(?:redis|etcd)$/.test(env['OUTBOX_LEADER'] ?? '') && leader === 'off') faults.push(`'outboxify relay --leader ${env['OUTBOX_LEADER'] ?? ''} --write' adds what it needs.`);
-  if (leaderUrl === '' && leaders.some(([name]) => name === leader)) faults.push(`OUTBOX_LEADER_URL is not set; OUTBOX_LEADER=${leader} needs the address of the server.`);
+  if (/^(?:redis|etcd)$/.test(env['OUTBOX_LEADER'] ?? '') && leader === 'off')
+    faults.push(`'outboxify relay --leader ${env['OUTBOX_LEADER'] ?? ''} --write' adds what it needs.`);
+  if (leaderUrl === '' && leaders.some(([name]) => name === leader))
+    faults.push(`OUTBOX_LEADER_URL is not set; OUTBOX_LEADER=${leader} needs the address of the server.`);
   const options: RelayOptions = {
     cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'], faults),
     batchSize: number('OUTBOX_BATCH_SIZE', 500),
@@ -104,7 +107,10 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
     timeLimitMs: number('OUTBOX_TIME_LIMIT_MS', 0, 0),
     stopTimeoutMs: number('OUTBOX_STOP_TIMEOUT_MS', 10_000),
     monitoringPort: number('OUTBOX_MONITORING_PORT', 9_464, 0),
-    lowPriorityTypes: (env['OUTBOX_LOW_PRIORITY_TYPES'] ?? '').split(',').map((type) => type.trim()).filter((type) => type !== ''),
+    lowPriorityTypes: (env['OUTBOX_LOW_PRIORITY_TYPES'] ?? '')
+      .split(',')
+      .map((type) => type.trim())
+      .filter((type) => type !== ''),
     lowPriorityLagMs: number('OUTBOX_LOW_PRIORITY_LAG_MS', 60_000),
     lowPriorityRate: readRate(env['OUTBOX_LOW_PRIORITY_RATE'] || '0.1', faults),
   };
@@ -113,7 +119,8 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
 }
 
 function readRate(text: string, faults: string[]): number {
-  if (!/^\d*\.?\d+$/.test(text) || Number(text) > 1) faults.push(`OUTBOX_LOW_PRIORITY_RATE is '${text}'; the share to publish is expected, from 0 to 1.`);
+  if (!/^\d*\.?\d+$/.test(text) || Number(text) > 1)
+    faults.push(`OUTBOX_LOW_PRIORITY_RATE is '${text}'; the share to publish is expected, from 0 to 1.`);
   return Number(text);
 }
 
@@ -122,7 +129,9 @@ function readCutOver(text: string | undefined, faults: string[]): Date {
   if (!text) {
     faults.push('OUTBOX_CUT_OVER_AT is not set. Do the cut-over first, then set the instant that it prints.');
   } else if (Number.isNaN(instant.getTime()) || !/(?:Z|[+-]\d{2}:?\d{2})$/.test(text)) {
-    faults.push(`OUTBOX_CUT_OVER_AT is '${text}'; an ISO time with its zone is expected, such as '2031-05-01T10:00:00Z'.`);
+    faults.push(
+      `OUTBOX_CUT_OVER_AT is '${text}'; an ISO time with its zone is expected, such as '2031-05-01T10:00:00Z'.`,
+    );
   } else if (instant.getTime() > Date.now() + 60_000) {
     faults.push(`OUTBOX_CUT_OVER_AT is '${text}', in the future: what is stored until then would never be published.`);
   }

@@ -24,7 +24,10 @@ export interface RelayProcess {
 }
 
 /** Runs the relay until it ends by its time limit or by a signal, then ends the process: 0, or 1 after a fault. */
-export function runProcess(readOptions: () => RelayOptions, create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>): void {
+export function runProcess(
+  readOptions: () => RelayOptions,
+  create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>,
+): void {
   logConsole();
   process.on('uncaughtException', (error: unknown) => {
     end(error, { stack: error instanceof Error ? error.stack : undefined });
@@ -37,13 +40,18 @@ function end(error: unknown, fields: LogFields = {}): never {
   process.exit(1);
 }
 
-async function run(readOptions: () => RelayOptions, create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>): Promise<void> {
+async function run(
+  readOptions: () => RelayOptions,
+  create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>,
+): Promise<void> {
   const options = readOptions();
   const { relay, publishers, metrics, close } = await create(options);
   const server = serveMonitoring(options.monitoringPort, relay, metrics);
   if (server !== null) {
     await once(server, 'listening').catch((error: unknown) => {
-      throw new Error(`No metrics on port ${options.monitoringPort}: ${reasonOf(error)}. Give each relay of a machine its own OUTBOX_MONITORING_PORT, or 0 for none.`);
+      throw new Error(
+        `No metrics on port ${options.monitoringPort}: ${reasonOf(error)}. Give each relay of a machine its own OUTBOX_MONITORING_PORT, or 0 for none.`,
+      );
     });
   }
   const endListening = options.listenUrl === '' ? null : listen(options.listenUrl, () => relay.wake());

@@ -86,13 +86,23 @@ export async function within<T>(milliseconds: number, promise: Promise<T>, what:
 
 /** What an error says, whatever was thrown; without the statement that Knex puts before it, and without NUL characters, which PostgreSQL can't keep. */
 export function reasonOf(error: unknown): string {
-  return textOf(error).replace(/^(?:SELECT|INSERT|UPDATE)\s[^]* - /, '').split('\0').join('').slice(0, 2_000);
+  return textOf(error)
+    .replace(/^(?:SELECT|INSERT|UPDATE)\s[^]* - /, '')
+    .split('\0')
+    .join('')
+    .slice(0, 2_000);
 }
 
 /** Some clients throw an object that holds the error, beside an address that may have the password in it. */
 function textOf(error: unknown): string {
   if (typeof error !== 'object' || error === null) return String(error);
-  const { err, errors, message, code, name } = error as { readonly err?: unknown; readonly errors?: unknown; readonly message?: unknown; readonly code?: unknown; readonly name?: unknown };
+  const { err, errors, message, code, name } = error as {
+    readonly err?: unknown;
+    readonly errors?: unknown;
+    readonly message?: unknown;
+    readonly code?: unknown;
+    readonly name?: unknown;
+  };
   if (message === '' && Array.isArray(errors) && errors.length > 0) return textOf(errors[0]); // one for each address of a host
   const text = [message, code, name].find((each) => typeof each === 'string' && each !== '');
   return typeof text === 'string' ? text : err === undefined ? 'it does not say why' : textOf(err);

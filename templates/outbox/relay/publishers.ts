@@ -25,8 +25,13 @@ export type FindProvider = (token: string | symbol | (abstract new (...args: nev
 export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [
   new NestPublisher(find),
   new AmqpPublisher(setting('AMQP_URL', 'amqp://user:password@host:5672/vhost')),
-  new KafkajsPublisher({ clientId: 'outbox-relay', brokers: setting('KAFKA_BROKERS', 'host:9092,host:9092').split(',') }),
-  new ConfluentPublisher({ kafkaJS: { clientId: 'outbox-relay', brokers: setting('KAFKA_BROKERS', 'host:9092,host:9092').split(',') } }),
+  new KafkajsPublisher({
+    clientId: 'outbox-relay',
+    brokers: setting('KAFKA_BROKERS', 'host:9092,host:9092').split(','),
+  }),
+  new ConfluentPublisher({
+    kafkaJS: { clientId: 'outbox-relay', brokers: setting('KAFKA_BROKERS', 'host:9092,host:9092').split(',') },
+  }),
   new IoredisPublisher(setting('REDIS_URL', 'redis://host:6379')),
   new RedisPublisher(setting('REDIS_URL', 'redis://host:6379')),
   new BullmqPublisher(setting('REDIS_URL', 'redis://host:6379')),

@@ -21,8 +21,15 @@ const messageFaults: readonly unknown[] = [3, 5, 7, 9, 11];
 
 /** Publishes to topics of Google Cloud Pub/Sub, the messages of one topic and ordering key by one request. */
 export class PubsubPublisher implements Publisher {
-  private readonly connection = new Connection<v1.PublisherClient>({ make: () => this.make(), end: (client) => client.close() });
-  private readonly gathering = new Gathering<Sending>({ limits, isOrdered: ({ orderingKey }) => orderingKey !== '', send: (items) => this.send(items) });
+  private readonly connection = new Connection<v1.PublisherClient>({
+    make: () => this.make(),
+    end: (client) => client.close(),
+  });
+  private readonly gathering = new Gathering<Sending>({
+    limits,
+    isOrdered: ({ orderingKey }) => orderingKey !== '',
+    send: (items) => this.send(items),
+  });
 
   /** What the service gives to `new PubSub(…)`, if anything: project and credentials are in the environment. */
   constructor(private readonly config: ClientConfig = {}) {}
@@ -36,7 +43,14 @@ export class PubsubPublisher implements Publisher {
     const data = Buffer.from(message.payload);
     const orderingKey = route.isOrdered === true ? (keyOf(route.key, message) ?? '') : '';
     const destination = `${route.topic} ${orderingKey}`; // all messages of a request must have the same ordering key
-    await this.gathering.add({ destination, topic: route.topic, bytes: data.length + 1_000, data, orderingKey, attributes: { ...route.attributes, eventId: message.id } });
+    await this.gathering.add({
+      destination,
+      topic: route.topic,
+      bytes: data.length + 1_000,
+      data,
+      orderingKey,
+      attributes: { ...route.attributes, eventId: message.id },
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -47,7 +61,14 @@ export class PubsubPublisher implements Publisher {
     const { destination: topic, key: orderingKey = '' } = message.delivery;
     const data = bytesOf(message);
     const attributes = headersOf(message.delivery) as Record<string, string>;
-    await this.gathering.add({ destination: `${topic} ${orderingKey}`, topic, bytes: data.length + 1_000, data, orderingKey, attributes });
+    await this.gathering.add({
+      destination: `${topic} ${orderingKey}`,
+      topic,
+      bytes: data.length + 1_000,
+      data,
+      orderingKey,
+      attributes,
+    });
   }
 
   reset(): Promise<void> {
@@ -64,12 +85,17 @@ export class PubsubPublisher implements Publisher {
     const messages = items.map(({ data, attributes, orderingKey }) => ({ data, attributes, orderingKey }));
     try {
       // The relay tries again by itself, and a bundle would be refused for one of its messages.
-      const [{ messageIds }] = await client.publish({ topic: topic.includes('/') ? topic : `projects/${await client.getProjectId()}/topics/${topic}`, messages }, { timeout: 4_500, retry: null, isBundling: false });
+      const [{ messageIds }] = await client.publish(
+        { topic: topic.includes('/') ? topic : `projects/${await client.getProjectId()}/topics/${topic}`, messages },
+        { timeout: 4_500, retry: null, isBundling: false },
+      );
       if (messageIds?.length !== items.length) throw new BrokerFault('Pub/Sub did not return an id for each message');
       return items.map(() => null);
     } catch (error) {
       const reason = reasonOf(error);
-      throw messageFaults.includes((error as { code?: unknown }).code) ? new Error(`Pub/Sub refused it: ${reason}`) : new BrokerFault(reason);
+      throw messageFaults.includes((error as { code?: unknown }).code)
+        ? new Error(`Pub/Sub refused it: ${reason}`)
+        : new BrokerFault(reason);
     }
   }
 

@@ -20,7 +20,9 @@ export function parseRedisUrl(text: string): RedisAddress {
   const database = (isSocket ? '' : url.pathname.slice(1)) || db;
   return {
     ...query,
-    ...(isSocket ? { path: decodeURIComponent(url.pathname) } : { host: url.hostname.replace(/^\[|\]$/g, '') || 'localhost', port: Number(url.port || 6379) }),
+    ...(isSocket
+      ? { path: decodeURIComponent(url.pathname) }
+      : { host: url.hostname.replace(/^\[|\]$/g, '') || 'localhost', port: Number(url.port || 6379) }),
     ...(database ? { db: Number(database) } : {}),
     ...(family ? { family: Number(family) } : {}),
     ...(url.username === '' ? {} : { username: decode(url.username) }),
@@ -30,7 +32,10 @@ export function parseRedisUrl(text: string): RedisAddress {
 }
 
 /** Returns the server of a publisher. `options` are those of ioredis, which count where the URL says nothing. */
-export function serverAt(url: string, options: { readonly db?: number | undefined; readonly sentinels?: unknown } = {}): RedisServer {
+export function serverAt(
+  url: string,
+  options: { readonly db?: number | undefined; readonly sentinels?: unknown } = {},
+): RedisServer {
   const { host = '', port = 0, path, db = options.db ?? 0 } = parseRedisUrl(url);
   return options.sentinels ? { database: db } : { address: path ?? `${host}:${port}`, database: db };
 }
@@ -40,7 +45,9 @@ function toUrl(text: string): URL {
   try {
     return new URL(text.includes('://') ? text : `${text.startsWith('/') ? 'unix' : 'redis'}://${text}`);
   } catch {
-    throw new Error("The address of Redis is no URL; 'redis://user:password@host:6379/0' is the form that is expected.");
+    throw new Error(
+      "The address of Redis is no URL; 'redis://user:password@host:6379/0' is the form that is expected.",
+    );
   }
 }
 

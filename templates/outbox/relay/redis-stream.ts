@@ -27,5 +27,11 @@ export function capturedCommand({ transport }: CapturedRoute, message: CapturedO
   const { destination, prefix = '' } = message.delivery;
   if (transport === 'redis-pubsub') return ['PUBLISH', destination, bytesOf(message)];
   const { modifiers = [], entryId = '*', fields = [] } = optionsOf(message.delivery) as StoredEntry;
-  return ['XADD', prefix + destination, ...modifiers, entryId, ...fields.flatMap(([name, value]) => [name, value ?? bytesOf(message)])];
+  return [
+    'XADD',
+    prefix + destination,
+    ...modifiers,
+    entryId,
+    ...fields.flatMap(([name, value]) => [name, value ?? bytesOf(message)]),
+  ];
 }

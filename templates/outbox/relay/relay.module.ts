@@ -1,4 +1,10 @@
-import { Inject, Injectable, Module, type BeforeApplicationShutdown, type OnApplicationBootstrap } from '@nestjs/common';
+import {
+  Inject,
+  Injectable,
+  Module,
+  type BeforeApplicationShutdown,
+  type OnApplicationBootstrap,
+} from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import { createRelay, type CreatedRelay } from './create-relay.js';
 import { jsonLog } from './log.js';
@@ -20,7 +26,11 @@ export class RelayRunner implements OnApplicationBootstrap, BeforeApplicationShu
   onApplicationBootstrap(): void {
     if (process.env['OUTBOX_RELAY'] === 'off') return;
     this.options = readRelayOptions();
-    this.created = createRelay((token) => this.moduleRef.get<unknown>(token, { strict: false }), this.options, this.metrics);
+    this.created = createRelay(
+      (token) => this.moduleRef.get<unknown>(token, { strict: false }),
+      this.options,
+      this.metrics,
+    );
     this.created.relay.start().catch((error: unknown) => {
       jsonLog('error', 'ended', { reason: reasonOf(error) });
     });

@@ -177,7 +177,8 @@ export class Relay {
       metrics.observeLatency(Math.max(0, Date.now() - occurredAt) / 1_000);
     }
     for (const { type } of dropped) metrics.add('outbox_dropped_total', 1, { type });
-    if (dropped.length > 0) log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
+    if (dropped.length > 0)
+      log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
   }
 
   /** Backs off from each message type whose destination is full. A message of that type that gets through resets its back-off. */

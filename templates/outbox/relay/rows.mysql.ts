@@ -1,5 +1,17 @@
 import { run, type Database, type Transaction } from '../database.js';
-import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type Unrouted, type UnsentRow, usualLeadId } from './claimed-row.js';
+import {
+  sampleLimit,
+  type ClaimedRow,
+  type ClaimLimits,
+  type Lease,
+  type OrderLimits,
+  type PlaceInOrder,
+  type RowInOrder,
+  type Sample,
+  type Unrouted,
+  type UnsentRow,
+  usualLeadId,
+} from './claimed-row.js';
 
 const table = '`outbox`';
 
@@ -18,7 +30,8 @@ const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
 
 /** The condition for these types, if there are any. */
-const ofTypes = (types: readonly string[]): string => (types.length === 0 ? '' : ` AND message_type IN (${marks(types.length)})`);
+const ofTypes = (types: readonly string[]): string =>
+  types.length === 0 ? '' : ` AND message_type IN (${marks(types.length)})`;
 
 type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
 
@@ -27,35 +40,56 @@ type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
  * of their ids without being sorted by them. To sort, the database would read and lock the whole backlog. Under READ COMMITTED just the rows that are taken are
  * locked, so that producers go on; REPEATABLE READ would lock the gaps between them, too.
  */
-const claim = (excluded: number, isFirstTry: boolean, batchSize: number, own: string): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
+const claim = (
+  excluded: number,
+  isFirstTry: boolean,
+  batchSize: number,
+  own: string,
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
-const anyDue = (own: string): string => `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${own} ORDER BY occurred_at LIMIT 1`;
+const anyDue = (own: string): string =>
+  `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${own} ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = "CONCAT(aggregate_type, ' ', aggregate_id)";
 
 /** Also those that are not due: they hold up the later ones of their aggregate. */
-const claimInOrder = (excluded: number, batchSize: number, own: string): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
+const claimInOrder = (
+  excluded: number,
+  batchSize: number,
+  own: string,
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
 /** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
-const order = (states: string, count: number, excluded: number): string => `SELECT ${idText} AS id, ${aggregate} AS aggregate FROM ${table}
+const order = (
+  states: string,
+  count: number,
+  excluded: number,
+): string => `SELECT ${idText} AS id, ${aggregate} AS aggregate FROM ${table}
   WHERE status IN (${states}) AND occurred_at >= ${moment} AND occurred_at <= (SELECT MAX(occurred_at) FROM ${table} WHERE id IN (${marks(count, idBytes)}))${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}
   ORDER BY occurred_at, ${table}.id`;
 
 /** Whole seconds, which every kind of time column keeps as they are. */
 const leaseEnd = 'SELECT CAST(CAST(UTC_TIMESTAMP() + INTERVAL ? SECOND AS DATETIME) AS CHAR) AS until';
-const lease = (count: number): string => `UPDATE ${table} SET attempts = attempts + ?, available_at = ? WHERE id IN (${marks(count, idBytes)})`;
+const lease = (count: number): string =>
+  `UPDATE ${table} SET attempts = attempts + ?, available_at = ? WHERE id IN (${marks(count, idBytes)})`;
 
 /** What is leased was counted before it was published. */
-const markSent = (count: number, isLeased: boolean, isDropped: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = GREATEST(attempts - 1, 0)' : ''}
+const markSent = (
+  count: number,
+  isLeased: boolean,
+  isDropped: boolean,
+): string => `UPDATE ${table} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = GREATEST(attempts - 1, 0)' : ''}
   WHERE id IN (${marks(count, idBytes)})${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease is compared before it is changed: MySQL sets the columns from left to right, after it has chosen the rows. */
-const markUnsent = (isLeased: boolean): string => `UPDATE ${table} SET attempts = ?, last_error = COALESCE(?, last_error), status = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND
+const markUnsent = (
+  isLeased: boolean,
+): string => `UPDATE ${table} SET attempts = ?, last_error = COALESCE(?, last_error), status = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND
   WHERE id = ${idBytes}${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
@@ -67,7 +101,8 @@ const makeLeadership = `INSERT IGNORE INTO ${table} (id, aggregate_type, aggrega
 const mayLead = `${leadership} AND (aggregate_id = ? OR available_at <= UTC_TIMESTAMP(6)) FOR UPDATE SKIP LOCKED`;
 const lead = `UPDATE ${table} SET aggregate_id = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND WHERE id = ${idBytes}`;
 
-const counted = (condition: string): string => `(SELECT COUNT(*) FROM (SELECT 1 FROM ${table} WHERE ${condition} ORDER BY occurred_at LIMIT ${sampleLimit}) AS counted)`;
+const counted = (condition: string): string =>
+  `(SELECT COUNT(*) FROM (SELECT 1 FROM ${table} WHERE ${condition} ORDER BY occurred_at LIMIT ${sampleLimit}) AS counted)`;
 
 /** The order is what keeps each part on the index, however many rows there are. */
 const sample = (own: string): string => `SELECT
@@ -80,7 +115,11 @@ const oldestByType = `SELECT message_type AS type, TIMESTAMPDIFF(MICROSECOND, MI
   FROM (SELECT message_type, occurred_at FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} ORDER BY occurred_at LIMIT ${sampleLimit}) AS oldest GROUP BY message_type`;
 
 /** Runs work that locks rows, for so long at most: then the server ends the connection, and its locks go. */
-export async function holdAtMost<T>(transaction: Transaction, milliseconds: number, work: () => Promise<T>): Promise<T> {
+export async function holdAtMost<T>(
+  transaction: Transaction,
+  milliseconds: number,
+  work: () => Promise<T>,
+): Promise<T> {
   await run(transaction, `SET SESSION wait_timeout = ${Math.ceil(milliseconds / 1_000)}`);
   try {
     return await work();
@@ -96,43 +135,88 @@ export async function isAnyDue(database: Database, from: Date, types: readonly s
 }
 
 /** Locks the next rows, oldest first, past those that another relay holds. */
-export async function claimRows(transaction: Transaction, { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
-  const { rows } = await run<WithBytes<ClaimedRow>>(transaction, claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)), [from.getTime(), ...exceptTypes, ...types]);
+export async function claimRows(
+  transaction: Transaction,
+  { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits,
+): Promise<readonly ClaimedRow[]> {
+  const { rows } = await run<WithBytes<ClaimedRow>>(
+    transaction,
+    claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)),
+    [from.getTime(), ...exceptTypes, ...types],
+  );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
 }
 
 /** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
-export async function claimRowsInOrder(transaction: Transaction, { from, batchSize, types = [] }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<WithBytes<RowInOrder>>(transaction, claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)), [from.getTime(), ...exceptAggregates, ...types]);
+export async function claimRowsInOrder(
+  transaction: Transaction,
+  { from, batchSize, types = [] }: ClaimLimits,
+  exceptAggregates: readonly string[],
+): Promise<readonly RowInOrder[]> {
+  const { rows } = await run<WithBytes<RowInOrder>>(
+    transaction,
+    claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)),
+    [from.getTime(), ...exceptAggregates, ...types],
+  );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
 }
 
 /** All rows up to the last of these that later ones have to wait for, in their order: also those that another relay holds. */
-export async function readOrder(transaction: Transaction, rowIds: readonly string[], { cutOverAt, exceptAggregates, afterFailed }: OrderLimits): Promise<readonly PlaceInOrder[]> {
+export async function readOrder(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  { cutOverAt, exceptAggregates, afterFailed }: OrderLimits,
+): Promise<readonly PlaceInOrder[]> {
   const states = afterFailed === 'block' ? "'pending', 'failed'" : "'pending'";
-  const { rows } = await run<PlaceInOrder>(transaction, order(states, rowIds.length, exceptAggregates.length), [cutOverAt.getTime(), ...rowIds, ...exceptAggregates]);
+  const { rows } = await run<PlaceInOrder>(transaction, order(states, rowIds.length, exceptAggregates.length), [
+    cutOverAt.getTime(),
+    ...rowIds,
+    ...exceptAggregates,
+  ]);
   return rows;
 }
 
 /** Takes locked rows for so long, and counts an attempt, or none. */
-export async function leaseRows(transaction: Transaction, rows: readonly ClaimedRow[], milliseconds: number, attempt: 0 | 1 = 1): Promise<Lease> {
-  const { rows: [row] } = await run<{ readonly until: string }>(transaction, leaseEnd, [Math.ceil(milliseconds / 1_000)]);
+export async function leaseRows(
+  transaction: Transaction,
+  rows: readonly ClaimedRow[],
+  milliseconds: number,
+  attempt: 0 | 1 = 1,
+): Promise<Lease> {
+  const {
+    rows: [row],
+  } = await run<{ readonly until: string }>(transaction, leaseEnd, [Math.ceil(milliseconds / 1_000)]);
   if (row === undefined) throw new Error('the database does not tell the time');
   await run(transaction, lease(rows.length), [attempt, row.until, ...rows.map(({ id }) => id)]);
   return { rows, until: row.until };
 }
 
 /** By key and in one order: two relays can't wait for each other. Answers how many were marked: those whose lease is over belong to another relay. */
-export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null, isDropped = false): Promise<number> {
+export async function markRowsSent(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  leasedUntil: string | null,
+  isDropped = false,
+): Promise<number> {
   if (rowIds.length === 0) return 0;
-  const { affected } = await run(transaction, markSent(rowIds.length, leasedUntil !== null, isDropped), [...[...rowIds].sort(), ...(leasedUntil === null ? [] : [leasedUntil])]);
+  const { affected } = await run(transaction, markSent(rowIds.length, leasedUntil !== null, isDropped), [
+    ...[...rowIds].sort(),
+    ...(leasedUntil === null ? [] : [leasedUntil]),
+  ]);
   return affected;
 }
 
-export async function markRowsUnsent(transaction: Transaction, rows: readonly UnsentRow[], leasedUntil: string | null): Promise<void> {
+export async function markRowsUnsent(
+  transaction: Transaction,
+  rows: readonly UnsentRow[],
+  leasedUntil: string | null,
+): Promise<void> {
   for (const { id, reason, retryInMs, attempts } of rows) {
     const values = [attempts, reason, retryInMs === null ? 'failed' : 'pending', (retryInMs ?? 0) * 1_000, id];
-    await run(transaction, markUnsent(leasedUntil !== null), [...values, ...(leasedUntil === null ? [] : [leasedUntil])]);
+    await run(transaction, markUnsent(leasedUntil !== null), [
+      ...values,
+      ...(leasedUntil === null ? [] : [leasedUntil]),
+    ]);
   }
 }
 
@@ -143,24 +227,56 @@ export async function prepareLeadership(transaction: Transaction, leadId = usual
 }
 
 /** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
-export async function takeLead(transaction: Transaction, name: string, milliseconds: number, leadId = usualLeadId): Promise<boolean> {
+export async function takeLead(
+  transaction: Transaction,
+  name: string,
+  milliseconds: number,
+  leadId = usualLeadId,
+): Promise<boolean> {
   const { rows } = await run(transaction, mayLead, [leadId, name]);
   if (rows.length > 0) await run(transaction, lead, [name, milliseconds * 1_000, leadId]);
   return rows.length > 0;
 }
 
-export async function sampleRows(transaction: Transaction, cutOverAt: Date, types: readonly string[] = []): Promise<Sample> {
+export async function sampleRows(
+  transaction: Transaction,
+  cutOverAt: Date,
+  types: readonly string[] = [],
+): Promise<Sample> {
   const time = cutOverAt.getTime();
-  const { rows: [row] } = await run<Readonly<Record<keyof Sample, unknown>>>(transaction, sample(ofTypes(types)), [time, ...types, time, ...types, ...types, time, ...types]);
+  const {
+    rows: [row],
+  } = await run<Readonly<Record<keyof Sample, unknown>>>(transaction, sample(ofTypes(types)), [
+    time,
+    ...types,
+    time,
+    ...types,
+    ...types,
+    time,
+    ...types,
+  ]);
   if (row === undefined) throw new Error('the sample of the outbox has no row');
   // Drivers give large and decimal numbers as text.
-  return { pendingSeconds: Number(row.pendingSeconds), pendingCount: Number(row.pendingCount), failedCount: Number(row.failedCount), beforeCutOver: Number(row.beforeCutOver) };
+  return {
+    pendingSeconds: Number(row.pendingSeconds),
+    pendingCount: Number(row.pendingCount),
+    failedCount: Number(row.failedCount),
+    beforeCutOver: Number(row.beforeCutOver),
+  };
 }
 
 /** Returns the other types among the oldest pending rows. */
-export async function findUnrouted(transaction: Transaction, cutOverAt: Date, types: readonly string[]): Promise<readonly Unrouted[]> {
-  const { rows } = await run<{ readonly type: string; readonly seconds: unknown }>(transaction, oldestByType, [cutOverAt.getTime()]);
-  return rows.filter(({ type }) => !types.includes(type)).map(({ type, seconds }) => ({ type, seconds: Number(seconds) }));
+export async function findUnrouted(
+  transaction: Transaction,
+  cutOverAt: Date,
+  types: readonly string[],
+): Promise<readonly Unrouted[]> {
+  const { rows } = await run<{ readonly type: string; readonly seconds: unknown }>(transaction, oldestByType, [
+    cutOverAt.getTime(),
+  ]);
+  return rows
+    .filter(({ type }) => !types.includes(type))
+    .map(({ type, seconds }) => ({ type, seconds: Number(seconds) }));
 }
 
 /** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */

@@ -1,5 +1,17 @@
 import { run, type Database, type Transaction } from '../database.js';
-import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type Unrouted, type UnsentRow, usualLeadId } from './claimed-row.js';
+import {
+  sampleLimit,
+  type ClaimedRow,
+  type ClaimLimits,
+  type Lease,
+  type OrderLimits,
+  type PlaceInOrder,
+  type RowInOrder,
+  type Sample,
+  type Unrouted,
+  type UnsentRow,
+  usualLeadId,
+} from './claimed-row.js';
 
 const table = '"outbox"';
 
@@ -13,7 +25,9 @@ export const canLock: boolean = true;
  * Where the planner last saw an empty outbox, it would read and sort a whole backlog for one batch: it has to follow the index.
  * A sort that can't be avoided then looks so costly that the statement would be compiled first, which takes longer than all else.
  */
-const followIndex = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit'].map((setting) => `set_config('${setting}', 'off', true)`).join(', ');
+const followIndex = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
+  .map((setting) => `set_config('${setting}', 'off', true)`)
+  .join(', ');
 
 /**
  * Losing the mark of a published row publishes it again, and the inbox turns the copy away: so its commit need not wait
@@ -26,20 +40,26 @@ const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_confi
  * values: the status is a literal, statement_timestamp() can be an index condition (clock_timestamp() can't), and types
  * are excluded only while there is something to exclude. Lists are one parameter of JSON: drivers differ in how they write them.
  */
-const claim = (further: string): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
+const claim = (
+  further: string,
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${further}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
 /** The condition for the types in this parameter, if there is one. */
-const ofTypes = (types: readonly string[] | undefined, parameter: number): string => (types === undefined ? '' : ` AND message_type = ANY (ARRAY(SELECT json_array_elements_text($${parameter}::json)))`);
+const ofTypes = (types: readonly string[] | undefined, parameter: number): string =>
+  types === undefined ? '' : ` AND message_type = ANY (ARRAY(SELECT json_array_elements_text($${parameter}::json)))`;
 
 /** In the order of the index: where the planner last saw a long backlog, it would look for one pending row by reading the whole table. */
-const anyDue = (own: string): string => `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${own} ORDER BY occurred_at LIMIT 1`;
+const anyDue = (own: string): string =>
+  `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${own} ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = "aggregate_type || ' ' || aggregate_id";
 
 /** Also those that are not due: they hold up the later ones of their aggregate. */
-const claimInOrder = (own: string): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
+const claimInOrder = (
+  own: string,
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
     greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
@@ -47,17 +67,24 @@ const claimInOrder = (own: string): string => `SELECT id, message_type AS type, 
 const ids = 'ARRAY(SELECT json_array_elements_text($1::json)::uuid)';
 
 /** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
-const order = (states: string): string => `SELECT id, ${aggregate} AS aggregate FROM ${table} WHERE status IN (${states}) AND occurred_at >= $2 AND occurred_at <= (SELECT max(occurred_at) FROM ${table} WHERE id = ANY (${ids}))
+const order = (
+  states: string,
+): string => `SELECT id, ${aggregate} AS aggregate FROM ${table} WHERE status IN (${states}) AND occurred_at >= $2 AND occurred_at <= (SELECT max(occurred_at) FROM ${table} WHERE id = ANY (${ids}))
   AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json)) ORDER BY occurred_at, id`;
 
 const lease = `UPDATE ${table} SET attempts = attempts + $3::int, available_at = statement_timestamp() + $2 * interval '1 millisecond'
   WHERE id = ANY (${ids}) RETURNING available_at::text AS until`;
 
 /** What is leased was counted before it was published. */
-const markSent = (isLeased: boolean, isDropped: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = clock_timestamp(), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = greatest(attempts - 1, 0)' : ''}
+const markSent = (
+  isLeased: boolean,
+  isDropped: boolean,
+): string => `UPDATE ${table} SET status = 'sent', sent_at = clock_timestamp(), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = greatest(attempts - 1, 0)' : ''}
   WHERE id = ANY (${ids})${isLeased ? " AND status = 'pending' AND available_at = $2" : ''}`;
 
-const markUnsent = (isLeased: boolean): string => `UPDATE ${table} AS outbox SET attempts = row.attempts, last_error = coalesce(row.reason, outbox.last_error),
+const markUnsent = (
+  isLeased: boolean,
+): string => `UPDATE ${table} AS outbox SET attempts = row.attempts, last_error = coalesce(row.reason, outbox.last_error),
     status = CASE WHEN row."retryInMs" IS NULL THEN 'failed' ELSE outbox.status END,
     available_at = clock_timestamp() + coalesce(row."retryInMs", 0) * interval '1 millisecond'
   FROM json_to_recordset($1::json) AS row (id uuid, reason text, "retryInMs" int, attempts int) WHERE outbox.id = row.id${isLeased ? " AND outbox.status = 'pending' AND outbox.available_at = $2" : ''}`;
@@ -82,7 +109,11 @@ const oldestByType = `SELECT message_type AS type, extract(epoch FROM clock_time
   FROM (SELECT message_type, occurred_at FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 ORDER BY occurred_at LIMIT $2) AS oldest GROUP BY message_type`;
 
 /** Runs work that locks rows, for so long at most: then the server ends the transaction. */
-export async function holdAtMost<T>(transaction: Transaction, milliseconds: number, work: () => Promise<T>): Promise<T> {
+export async function holdAtMost<T>(
+  transaction: Transaction,
+  milliseconds: number,
+  work: () => Promise<T>,
+): Promise<T> {
   await run(transaction, prepare, [String(milliseconds)]);
   return work();
 }
@@ -94,41 +125,90 @@ export async function isAnyDue(database: Database, from: Date, types?: readonly 
 }
 
 /** Locks the next rows, oldest first, past those that another relay holds. */
-export async function claimRows(transaction: Transaction, { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
+export async function claimRows(
+  transaction: Transaction,
+  { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits,
+): Promise<readonly ClaimedRow[]> {
   const exclude = exceptTypes.length > 0;
   const further = `${isFirstTry ? ' AND attempts = 0' : ''}${exclude ? ' AND message_type <> ALL (ARRAY(SELECT json_array_elements_text($3::json)))' : ''}${ofTypes(types, exclude ? 4 : 3)}`;
-  const { rows } = await run<ClaimedRow>(transaction, claim(further), [from.toISOString(), batchSize, ...(exclude ? [JSON.stringify(exceptTypes)] : []), ...listed(types)]);
+  const { rows } = await run<ClaimedRow>(transaction, claim(further), [
+    from.toISOString(),
+    batchSize,
+    ...(exclude ? [JSON.stringify(exceptTypes)] : []),
+    ...listed(types),
+  ]);
   return rows;
 }
 
 /** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
-export async function claimRowsInOrder(transaction: Transaction, { from, batchSize, types }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<RowInOrder>(transaction, claimInOrder(ofTypes(types, 4)), [from.toISOString(), batchSize, JSON.stringify(exceptAggregates), ...listed(types)]);
+export async function claimRowsInOrder(
+  transaction: Transaction,
+  { from, batchSize, types }: ClaimLimits,
+  exceptAggregates: readonly string[],
+): Promise<readonly RowInOrder[]> {
+  const { rows } = await run<RowInOrder>(transaction, claimInOrder(ofTypes(types, 4)), [
+    from.toISOString(),
+    batchSize,
+    JSON.stringify(exceptAggregates),
+    ...listed(types),
+  ]);
   return rows;
 }
 
 /** All rows up to the last of these that later ones have to wait for, in their order: also those that another relay holds. */
-export async function readOrder(transaction: Transaction, rowIds: readonly string[], { cutOverAt, exceptAggregates, afterFailed }: OrderLimits): Promise<readonly PlaceInOrder[]> {
+export async function readOrder(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  { cutOverAt, exceptAggregates, afterFailed }: OrderLimits,
+): Promise<readonly PlaceInOrder[]> {
   const states = afterFailed === 'block' ? "'pending', 'failed'" : "'pending'";
-  const { rows } = await run<PlaceInOrder>(transaction, order(states), [JSON.stringify(rowIds), cutOverAt.toISOString(), JSON.stringify(exceptAggregates)]);
+  const { rows } = await run<PlaceInOrder>(transaction, order(states), [
+    JSON.stringify(rowIds),
+    cutOverAt.toISOString(),
+    JSON.stringify(exceptAggregates),
+  ]);
   return rows;
 }
 
 /** Takes locked rows for so long, and counts an attempt, or none. */
-export async function leaseRows(transaction: Transaction, rows: readonly ClaimedRow[], milliseconds: number, attempt: 0 | 1 = 1): Promise<Lease> {
-  const { rows: [row] } = await run<{ readonly until: string }>(transaction, lease, [JSON.stringify(rows.map(({ id }) => id)), milliseconds, attempt]);
+export async function leaseRows(
+  transaction: Transaction,
+  rows: readonly ClaimedRow[],
+  milliseconds: number,
+  attempt: 0 | 1 = 1,
+): Promise<Lease> {
+  const {
+    rows: [row],
+  } = await run<{ readonly until: string }>(transaction, lease, [
+    JSON.stringify(rows.map(({ id }) => id)),
+    milliseconds,
+    attempt,
+  ]);
   if (row === undefined) throw new Error('no row was leased');
   return { rows, until: row.until };
 }
 
 /** Answers how many were marked: those whose lease is over belong to another relay. */
-export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null, isDropped = false): Promise<number> {
+export async function markRowsSent(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  leasedUntil: string | null,
+  isDropped = false,
+): Promise<number> {
   if (rowIds.length === 0) return 0;
-  const { affected } = await run(transaction, markSent(leasedUntil !== null, isDropped), withLease(rowIds, leasedUntil));
+  const { affected } = await run(
+    transaction,
+    markSent(leasedUntil !== null, isDropped),
+    withLease(rowIds, leasedUntil),
+  );
   return affected;
 }
 
-export async function markRowsUnsent(transaction: Transaction, rows: readonly UnsentRow[], leasedUntil: string | null): Promise<void> {
+export async function markRowsUnsent(
+  transaction: Transaction,
+  rows: readonly UnsentRow[],
+  leasedUntil: string | null,
+): Promise<void> {
   if (rows.length > 0) await run(transaction, markUnsent(leasedUntil !== null), withLease(rows, leasedUntil));
 }
 
@@ -138,20 +218,39 @@ export async function prepareLeadership(transaction: Transaction, leadId = usual
 }
 
 /** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
-export async function takeLead(transaction: Transaction, name: string, milliseconds: number, leadId = usualLeadId): Promise<boolean> {
+export async function takeLead(
+  transaction: Transaction,
+  name: string,
+  milliseconds: number,
+  leadId = usualLeadId,
+): Promise<boolean> {
   const { affected } = await run(transaction, lead, [name, milliseconds, leadId]);
   return affected > 0;
 }
 
-export async function sampleRows(transaction: Transaction, cutOverAt: Date, types?: readonly string[]): Promise<Sample> {
+export async function sampleRows(
+  transaction: Transaction,
+  cutOverAt: Date,
+  types?: readonly string[],
+): Promise<Sample> {
   await run(transaction, `SELECT ${followIndex}`);
-  const { rows: [row] } = await run<Sample>(transaction, sample(ofTypes(types, 3)), [cutOverAt.toISOString(), sampleLimit, ...listed(types)]);
+  const {
+    rows: [row],
+  } = await run<Sample>(transaction, sample(ofTypes(types, 3)), [
+    cutOverAt.toISOString(),
+    sampleLimit,
+    ...listed(types),
+  ]);
   if (row === undefined) throw new Error('the sample of the outbox has no row');
   return row;
 }
 
 /** Returns the other types among the oldest pending rows. */
-export async function findUnrouted(transaction: Transaction, cutOverAt: Date, types: readonly string[]): Promise<readonly Unrouted[]> {
+export async function findUnrouted(
+  transaction: Transaction,
+  cutOverAt: Date,
+  types: readonly string[],
+): Promise<readonly Unrouted[]> {
   const { rows } = await run<Unrouted>(transaction, oldestByType, [cutOverAt.toISOString(), sampleLimit]);
   return rows.filter(({ type }) => !types.includes(type));
 }

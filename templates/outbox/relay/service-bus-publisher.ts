@@ -5,7 +5,15 @@ import { bytesOf, headersOf, optionsOf } from './captured.js';
 import { Connection } from './connection.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
 import { keyOf } from './message-key.js';
-import { BrokerFault, reasonOf, requestTimeoutMs, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
+import {
+  BrokerFault,
+  reasonOf,
+  requestTimeoutMs,
+  within,
+  type CapturedOutboxMessage,
+  type OutboxMessage,
+  type Publisher,
+} from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly entity: string;
@@ -29,7 +37,11 @@ const refusal = /^(?:InvalidOperation|InvalidField|Argument|ArgumentOutOfRange|P
 export class ServiceBusPublisher implements Publisher {
   private readonly entities = new Map<string, Connection<Opened>>();
   private readonly entitiesOfBroker = new Map<string, Set<string>>();
-  private readonly gathering = new Gathering<Sending>({ limits, isOrdered: ({ message }) => message.sessionId !== undefined, send: (items) => this.send(items) });
+  private readonly gathering = new Gathering<Sending>({
+    limits,
+    isOrdered: ({ message }) => message.sessionId !== undefined,
+    send: (items) => this.send(items),
+  });
 
   constructor(private readonly connectionString: string) {}
 
@@ -48,8 +60,12 @@ export class ServiceBusPublisher implements Publisher {
       destination: `${entity} ${sessionId ?? ''}`, // a batch has one session
       bytes: body.length + 1_000,
       message: {
-        body, messageId: message.id, contentType: 'application/json', applicationProperties: { ...properties, eventId: message.id },
-        ...(subject === undefined ? {} : { subject }), ...(sessionId === undefined ? {} : { sessionId }),
+        body,
+        messageId: message.id,
+        contentType: 'application/json',
+        applicationProperties: { ...properties, eventId: message.id },
+        ...(subject === undefined ? {} : { subject }),
+        ...(sessionId === undefined ? {} : { sessionId }),
       },
     });
   }
@@ -66,7 +82,12 @@ export class ServiceBusPublisher implements Publisher {
     const body = bytesOf(message);
     const applicationProperties = headersOf(message.delivery) as Record<string, string>;
     // A batch has one session or partition key.
-    await this.gathering.add({ entity, destination: `${entity} ${key}`, bytes: body.length + 1_000, message: { ...optionsOf(message.delivery), body, applicationProperties } });
+    await this.gathering.add({
+      entity,
+      destination: `${entity} ${key}`,
+      bytes: body.length + 1_000,
+      message: { ...optionsOf(message.delivery), body, applicationProperties },
+    });
   }
 
   async reset(broker: string): Promise<void> {
@@ -83,11 +104,18 @@ export class ServiceBusPublisher implements Publisher {
     const messages = items.map(({ message }) => message);
     try {
       // An array becomes a batch, whose size limit is lower than that of a single message.
-      await within(timeoutMs, sender.sendMessages((messages.length === 1 ? messages[0] : undefined) ?? messages), 'the confirmation of Service Bus');
+      await within(
+        timeoutMs,
+        sender.sendMessages((messages.length === 1 ? messages[0] : undefined) ?? messages),
+        'the confirmation of Service Bus',
+      );
       return items.map(() => null);
     } catch (error) {
       const reason = reasonOf(error);
-      const isOfMessage = error instanceof TypeError || messageFaults.includes((error as { code?: unknown }).code) || refusal.test(reason);
+      const isOfMessage =
+        error instanceof TypeError ||
+        messageFaults.includes((error as { code?: unknown }).code) ||
+        refusal.test(reason);
       throw isOfMessage ? new Error(`Service Bus refused it: ${reason}`) : new BrokerFault(reason);
     }
   }
@@ -102,7 +130,9 @@ export class ServiceBusPublisher implements Publisher {
 
   /** The relay waits and tries again by itself. */
   private make(entity: string): Opened {
-    const client = new ServiceBusClient(this.connectionString, { retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs } });
+    const client = new ServiceBusClient(this.connectionString, {
+      retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs },
+    });
     return { client, sender: client.createSender(entity) };
   }
 }

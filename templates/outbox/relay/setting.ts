@@ -6,5 +6,7 @@ export function setting(name: string, example: string): string {
   const value = process.env[name];
   const isAddress = !example.includes('://') || /^[a-z][a-z\d+.-]*:\/\/./i.test(value ?? '');
   if (value && isAddress) return value;
-  throw new Error(`The outbox relay does not start: ${name} is ${value ? 'no URL' : 'not set'}; '${example}' is the form that is expected.`);
+  throw new Error(
+    `The outbox relay does not start: ${name} is ${value ? 'no URL' : 'not set'}; '${example}' is the form that is expected.`,
+  );
 }

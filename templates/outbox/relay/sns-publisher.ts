@@ -1,4 +1,10 @@
-import { PublishBatchCommand, PublishCommand, SNSClient, type PublishBatchRequestEntry, type SNSClientConfig } from '@aws-sdk/client-sns';
+import {
+  PublishBatchCommand,
+  PublishCommand,
+  SNSClient,
+  type PublishBatchRequestEntry,
+  type SNSClientConfig,
+} from '@aws-sdk/client-sns';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { batchLimits, inTime, toAwsFault, toBatchAnswer, toUnconfirmedFault } from './aws-answers.js';
@@ -14,7 +20,11 @@ interface Sending extends Outgoing {
 /** Publishes to topics of Amazon SNS, up to ten messages by one request. A FIFO topic takes each event once within five minutes. */
 export class SnsPublisher implements Publisher {
   private readonly client: SNSClient;
-  private readonly gathering = new Gathering<Sending>({ limits: batchLimits, isOrdered: ({ destination }) => isFifo(destination), send: (items) => this.send(items) });
+  private readonly gathering = new Gathering<Sending>({
+    limits: batchLimits,
+    isOrdered: ({ destination }) => isFifo(destination),
+    send: (items) => this.send(items),
+  });
 
   /** What the service gives to its own client, if anything: region and credentials are in the environment. */
   constructor(config: SNSClientConfig = {}) {
@@ -27,7 +37,11 @@ export class SnsPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'sns') throw new Error(`'${message.type}' does not go to SNS`);
-    const entry = { ...toAwsEntry(route.topicArn, route, message), Message: message.payload, ...(route.subject === undefined ? {} : { Subject: route.subject }) };
+    const entry = {
+      ...toAwsEntry(route.topicArn, route, message),
+      Message: message.payload,
+      ...(route.subject === undefined ? {} : { Subject: route.subject }),
+    };
     await this.gathering.add({ destination: route.topicArn, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
   }
 
@@ -40,11 +54,14 @@ export class SnsPublisher implements Publisher {
     const { target } = optionsOf(message.delivery);
     const body = bytesOf(message);
     const entry = { ...toCapturedAwsEntry(message), Message: body.toString() };
-    if (target !== 'TargetArn' && target !== 'PhoneNumber') return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
+    if (target !== 'TargetArn' && target !== 'PhoneNumber')
+      return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
     // A batch can go only to a topic.
-    const answer = await this.client.send(new PublishCommand({ ...entry, [target]: destination }), inTime()).catch((error: unknown) => {
-      throw toAwsFault(error);
-    });
+    const answer = await this.client
+      .send(new PublishCommand({ ...entry, [target]: destination }), inTime())
+      .catch((error: unknown) => {
+        throw toAwsFault(error);
+      });
     if (answer.MessageId === undefined) throw toUnconfirmedFault();
   }
 
@@ -60,7 +77,13 @@ export class SnsPublisher implements Publisher {
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     try {
-      const answer = await this.client.send(new PublishBatchCommand({ TopicArn: items[0]?.destination, PublishBatchRequestEntries: items.map(({ entry }) => entry) }), inTime());
+      const answer = await this.client.send(
+        new PublishBatchCommand({
+          TopicArn: items[0]?.destination,
+          PublishBatchRequestEntries: items.map(({ entry }) => entry),
+        }),
+        inTime(),
+      );
       return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
     } catch (error) {
       throw toAwsFault(error);

@@ -1,4 +1,9 @@
-import { SendMessageBatchCommand, SQSClient, type SendMessageBatchRequestEntry, type SQSClientConfig } from '@aws-sdk/client-sqs';
+import {
+  SendMessageBatchCommand,
+  SQSClient,
+  type SendMessageBatchRequestEntry,
+  type SQSClientConfig,
+} from '@aws-sdk/client-sqs';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './aws-answers.js';
@@ -17,7 +22,11 @@ const maxDelaySeconds = 900;
 /** Sends to queues of Amazon SQS, up to ten messages by one request. A FIFO queue takes each event once within five minutes. */
 export class SqsPublisher implements Publisher {
   private readonly client: SQSClient;
-  private readonly gathering = new Gathering<Sending>({ limits: batchLimits, isOrdered: ({ destination }) => isFifo(destination), send: (items) => this.send(items) });
+  private readonly gathering = new Gathering<Sending>({
+    limits: batchLimits,
+    isOrdered: ({ destination }) => isFifo(destination),
+    send: (items) => this.send(items),
+  });
 
   /** What the service gives to its own client, if anything: region and credentials are in the environment. */
   constructor(config: SQSClientConfig = {}) {
@@ -30,7 +39,11 @@ export class SqsPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'sqs') throw new Error(`'${message.type}' does not go to SQS`);
-    const entry = { ...toAwsEntry(route.queueUrl, route, message), MessageBody: message.payload, ...(route.delaySeconds === undefined ? {} : { DelaySeconds: route.delaySeconds }) };
+    const entry = {
+      ...toAwsEntry(route.queueUrl, route, message),
+      MessageBody: message.payload,
+      ...(route.delaySeconds === undefined ? {} : { DelaySeconds: route.delaySeconds }),
+    };
     await this.gathering.add({ destination: route.queueUrl, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
   }
 
@@ -41,7 +54,11 @@ export class SqsPublisher implements Publisher {
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const body = bytesOf(message);
     const delay = delayOf(message.delivery);
-    const entry = { ...toCapturedAwsEntry(message), MessageBody: body.toString(), ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }) };
+    const entry = {
+      ...toCapturedAwsEntry(message),
+      MessageBody: body.toString(),
+      ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }),
+    };
     await this.gathering.add({ destination: message.delivery.destination, bytes: body.length + 1_000, entry });
   }
 
@@ -57,7 +74,10 @@ export class SqsPublisher implements Publisher {
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     try {
-      const answer = await this.client.send(new SendMessageBatchCommand({ QueueUrl: items[0]?.destination, Entries: items.map(({ entry }) => entry) }), inTime());
+      const answer = await this.client.send(
+        new SendMessageBatchCommand({ QueueUrl: items[0]?.destination, Entries: items.map(({ entry }) => entry) }),
+        inTime(),
+      );
       return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
     } catch (error) {
       throw toAwsFault(error);

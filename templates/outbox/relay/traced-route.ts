@@ -20,9 +20,15 @@ export function withTrace(route: Route, traceparent: string | null): Route {
 }
 
 /** The same for a captured message. A trace context that the publish itself has set stays. */
-export function withTracedHeaders({ transport }: CapturedRoute, delivery: Delivery, traceparent: string | null): Delivery {
+export function withTracedHeaders(
+  { transport }: CapturedRoute,
+  delivery: Delivery,
+  traceparent: string | null,
+): Delivery {
   const name = places[transport]?.slice(-1)[0];
-  return !traceparent || name === undefined ? delivery : { ...delivery, headers: { [name]: traceparent, ...delivery.headers } };
+  return !traceparent || name === undefined
+    ? delivery
+    : { ...delivery, headers: { [name]: traceparent, ...delivery.headers } };
 }
 
 function put(holder: object, [field, ...inner]: readonly [string, ...string[]], value: string): object {

@@ -7,7 +7,17 @@ import { Frontier } from './frontier.js';
 import { claimInOrder, headsOf, publishInOrder, type HeldUp } from './in-order.js';
 import { leaders, leadId, type Leader } from './leader.js';
 import type { RelayOptions } from './options.js';
-import { canLock, claimRows, holdAtMost, isAnyDue, leaseRows, markRowsSent, markRowsUnsent, prepareLeadership, takeLead } from './rows.js';
+import {
+  canLock,
+  claimRows,
+  holdAtMost,
+  isAnyDue,
+  leaseRows,
+  markRowsSent,
+  markRowsUnsent,
+  prepareLeadership,
+  takeLead,
+} from './rows.js';
 
 const longestRetryMs = 900_000;
 /** A batch has so many characters at most: all of it has to be confirmed in time. */
@@ -78,7 +88,9 @@ export class Turns {
       this.name = randomUUID();
     }
     if (this.leader !== null && !(await this.leader.isMine())) return null;
-    const taken = await inTransaction(this.database, (transaction) => holdAtMost(transaction, this.lockMs, () => this.take(transaction, exceptTypes)));
+    const taken = await inTransaction(this.database, (transaction) =>
+      holdAtMost(transaction, this.lockMs, () => this.take(transaction, exceptTypes)),
+    );
     this.wasEmpty = taken === null;
     if (taken === null) return null;
     if (!('leases' in taken)) return taken;
@@ -106,13 +118,19 @@ export class Turns {
   }
 
   /** Publishes what it locks, or leases it. */
-  private async take(transaction: Transaction, exceptTypes: readonly string[]): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
+  private async take(
+    transaction: Transaction,
+    exceptTypes: readonly string[],
+  ): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
     const { cutOverAt, hold, order, afterFailed } = this.options;
     const { isFirstTry, batchSize, name, leader } = this;
     if (name !== null && !(await takeLead(transaction, name, this.leaseMs, leadId))) return null;
     this.hasLed = true;
     const limits = { batchSize, types: this.types, exceptTypes, isFirstTry };
-    const claimed = order === 'none' ? await claimRows(transaction, { ...limits, from: this.frontier.from }) : await claimInOrder(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
+    const claimed =
+      order === 'none'
+        ? await claimRows(transaction, { ...limits, from: this.frontier.from })
+        : await claimInOrder(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
     const rows = fitting(claimed);
     if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
     this.frontier.end(rows, rows.length >= this.batchSize);
@@ -145,7 +163,9 @@ export class Turns {
       return { ...nothing, faulty: [{ row: { ...worn, attempts: worn.attempts - 1 }, reason }] };
     }
     const batch = { ...this.batch, trustsRetries: rows.length > 2 && rows.every(({ id }) => this.refused.has(id)) };
-    const result = areInOrder(rows) ? await publishInOrder(rows, (heads) => publishBatch(heads, batch), batch.timeoutMs) : await publishBatch(rows, batch);
+    const result = areInOrder(rows)
+      ? await publishInOrder(rows, (heads) => publishBatch(heads, batch), batch.timeoutMs)
+      : await publishBatch(rows, batch);
     this.remember(result);
     if (result.down.length > 0) this.batchSize = Math.ceil(this.batchSize / 2);
     else if (result.heldBack === 0) this.batchSize = Math.min(Math.ceil(this.batchSize * 1.1), this.options.batchSize);
@@ -154,14 +174,16 @@ export class Turns {
 
   private remember({ sent, faulty, down }: BatchResult): void {
     if (faulty.length + down.length > 0) this.together = 1;
-    else if (sent.some(({ id }) => this.refused.has(id))) this.together = Math.min(this.together * 2, this.options.batchSize);
+    else if (sent.some(({ id }) => this.refused.has(id)))
+      this.together = Math.min(this.together * 2, this.options.batchSize);
     for (const { id } of sent) this.refused.delete(id);
     if (this.refused.size < mostRefused) for (const { row } of faulty) this.refused.add(row.id);
   }
 
   /** Refused messages that go together; null: none do. */
   private refusedIn(rows: readonly ClaimedRow[]): readonly ClaimedRow[] | null {
-    const found = this.together === 1 ? [] : (areInOrder(rows) ? headsOf(rows) : rows).filter(({ id }) => this.refused.has(id));
+    const found =
+      this.together === 1 ? [] : (areInOrder(rows) ? headsOf(rows) : rows).filter(({ id }) => this.refused.has(id));
     return found.length > 2 ? found.slice(0, Math.max(3, this.together)) : null;
   }
 
@@ -171,21 +193,42 @@ export class Turns {
     const leased = new Set(lease?.rows.map(({ id }) => id));
     const isOwn = ({ id }: { readonly id: string }): boolean => lease === null || leased.has(id);
     const sent = result.sent.filter(isOwn);
-    const marked = await markRowsSent(transaction, sent.map(({ id }) => id), until);
+    const marked = await markRowsSent(
+      transaction,
+      sent.map(({ id }) => id),
+      until,
+    );
     const dropped = (result.dropped ?? []).filter(isOwn);
-    await markRowsSent(transaction, dropped.map(({ id }) => id), until, true);
+    await markRowsSent(
+      transaction,
+      dropped.map(({ id }) => id),
+      until,
+      true,
+    );
     const failures = this.failures(result).filter(isOwn);
     const done = new Set([...sent, ...dropped, ...failures].map(({ id }) => id));
-    const untouched = (lease?.rows ?? []).filter(({ id }) => !done.has(id)).map(({ id, attempts }): UnsentRow => ({ id, attempts, reason: null, retryInMs: 0 }));
+    const untouched = (lease?.rows ?? [])
+      .filter(({ id }) => !done.has(id))
+      .map(({ id, attempts }): UnsentRow => ({ id, attempts, reason: null, retryInMs: 0 }));
     await markRowsUnsent(transaction, [...failures, ...untouched], until);
     return lease === null ? 0 : sent.length - marked;
   }
 
   private failures(result: BatchResult): readonly UnsentRow[] {
-    const unknown = result.unknown.map(({ id, type, attempts }): UnsentRow => ({ id, attempts, reason: `no route for the message type '${type}' in the relay's routes.ts`, retryInMs: 0 }));
+    const unknown = result.unknown.map(({ id, type, attempts }): UnsentRow => ({
+      id,
+      attempts,
+      reason: `no route for the message type '${type}' in the relay's routes.ts`,
+      retryInMs: 0,
+    }));
     const faulty = result.faulty.map(({ row, reason }): UnsentRow => {
       const pause = this.pauseAfter(row);
-      return { id: row.id, attempts: row.attempts + 1, reason, retryInMs: pause === null ? null : Math.round(pause * (0.9 + Math.random() * 0.2)) };
+      return {
+        id: row.id,
+        attempts: row.attempts + 1,
+        reason,
+        retryInMs: pause === null ? null : Math.round(pause * (0.9 + Math.random() * 0.2)),
+      };
     });
     return [...unknown, ...faulty];
   }
