@@ -1,5 +1,6 @@
 import type { StorageParameters } from '../core/config.js';
 import type { Format } from '../report/format.js';
+import type { ProcessManager } from '../core/process-managers.js';
 import type { LeaderServer } from '../templates/leaders.js';
 
 /** What every command takes. */
@@ -168,6 +169,10 @@ export interface RelayOptions extends WriteOptions {
   readonly transport?: readonly string[];
   /** Server by which relays can agree on which of them leads. */
   readonly leader?: LeaderServer;
+  /** Process manager to write units for; missing: the one that the repository uses. */
+  readonly deploy?: ProcessManager;
+  /** Optional parts to add. */
+  readonly with?: readonly string[];
   /** Why a gate that is not met is passed. */
   readonly force?: string;
   /** Writes the connector of a change data capture tool in place of the relay. */

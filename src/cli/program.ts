@@ -4,6 +4,7 @@ import { UsageError } from '../core/errors.js';
 import type { ExitCode } from '../core/exit-code.js';
 import { nearestNames } from '../core/nearest.js';
 import { formats, type Format } from '../report/format.js';
+import { processManagers } from '../core/process-managers.js';
 import { leaderServers } from '../templates/leaders.js';
 import { version } from '../workspace/package.js';
 import { commands as allCommands, type Commands } from './commands.js';
@@ -141,6 +142,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
         leaderServers,
       ),
     )
+    .addOption(new Option('--deploy <manager>', 'process manager to write units for').choices(processManagers))
+    .option('--with <parts...>', 'optional parts to add, such as ordering or monitoring', toNames)
     .option('--force <why>', 'pass a gate that is not met, and say why')
     .addOption(
       new Option('--cdc <tool>', "a connector that reads the database's log, in place of the relay").choices([
@@ -298,6 +301,16 @@ function addGitFlags(command: Command): void {
     .option('--branch [name]', 'commit on a new branch (default name: outboxify/…)')
     .option('--pr', 'commit on a branch, push it and open a pull request')
     .option('--allow-dirty', 'commit even if other files have uncommitted changes');
+}
+
+function toNames(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [
+    ...earlier,
+    ...value
+      .split(',')
+      .map((name) => name.trim())
+      .filter(Boolean),
+  ];
 }
 
 function toCount(value: string): number {

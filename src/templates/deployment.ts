@@ -6,7 +6,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import { readTemplate, withDatabaseVariable } from './files.js';
 import { withFileNames } from './javascript/convert.js';
 import { outboxLanguage } from './language.js';
-import { relayEntry } from './relay-entry.js';
+import { relayCommand } from './relay-command.js';
 
 const units = [
   'outbox-relay.service',
@@ -21,12 +21,15 @@ const longestName = 50;
 /** Units for systemd, supervisord and Kubernetes, alert rules and a dashboard for Grafana in the service's `deploy` directory, and the README beside the code. */
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
   const language = outboxLanguage(workspace, service);
-  const entry = relayEntry(workspace, service);
+  const words = relayCommand(workspace, service);
+  const line = words.map((word) => (/[\s'"\\;]/.test(word) ? JSON.stringify(word) : word)).join(' ');
   const scopeAlerts = readTemplate('deploy/outbox-scopes.alerts.yaml');
   const fill = (text: string): string =>
     withDatabaseVariable(withFileNames(text, { language }), service)
       .replaceAll('example-service', unitName(service.name))
-      .replaceAll('dist/outbox/relay/main.js', () => entry);
+      .replace('"node", "dist/outbox/relay/main.js"', () => words.map((word) => JSON.stringify(word)).join(', '))
+      .replace('node dist/outbox/relay/main.js', () => line)
+      .replace('/usr/bin/env env ', '/usr/bin/env ');
   return [
     ...units.map((unit) => ({
       file: joinPath(service.root, 'deploy', unit),

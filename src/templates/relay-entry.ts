@@ -30,7 +30,7 @@ export function isBundled(workspace: Workspace, service: ServiceConfig): boolean
   return webpack === true || (toObject(builder)['type'] ?? builder) === 'webpack';
 }
 
-function packageOf(workspace: Workspace, { root }: ServiceConfig): string {
+export function packageOf(workspace: Workspace, { root }: ServiceConfig): string {
   return foldersUp(root).find((folder) => findIn(workspace, folder, ['package.json']) !== null) ?? root;
 }
 

@@ -98,7 +98,7 @@ it.skipIf(!node.available || !redis.available || !database.available)(
     await runNode(root, ['--import', './src/outbox/inbox.ts', 'src/main.ts']);
     expect(await jobs()).toMatchObject([{ id: 7 }]);
     await queue.obliterate();
-    const [, entry = ''] = /command: \["node", "(.*)"\]/.exec(readText(root, 'deploy/outbox-relay.yaml')) ?? [];
+    const [, entry = ''] = /^ExecStart=.* (\S+)$/m.exec(readText(root, 'deploy/outbox-relay.service')) ?? [];
     await runNode(root, [entry]);
     expect(await jobs()).toMatchObject([{ id: 7 }]);
     expect(await query(database.url, 'SELECT status FROM outbox')).toEqual([{ status: 'sent' }]);

@@ -109,7 +109,7 @@ describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', 
       const node = (file: string): Promise<{ stdout: string; stderr: string }> =>
         promisify(execFile)(process.execPath, [file], { cwd: root, env });
       expect((await node('src/app.js')).stdout).toBe('true\nfalse\n');
-      const [, entry = ''] = /command: \["node", "(.*)"\]/.exec(readText(root, 'deploy/outbox-relay.yaml')) ?? [];
+      const [, entry = ''] = /^ExecStart=.* (\S+)$/m.exec(readText(root, 'deploy/outbox-relay.service')) ?? [];
       const { stdout, stderr } = await node(entry);
       expect(stdout + stderr).toMatch(/sent orders one \\?"plain text\\?"[^]*sent payments 1/);
       expect(await query(database.url, 'SELECT status FROM outbox')).toEqual([{ status: 'sent' }, { status: 'sent' }]);

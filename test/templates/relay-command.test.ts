@@ -105,7 +105,7 @@ describe('outboxify relay', () => {
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("import { ParcelsModule } from '../../parcels.module';");
     expect(read('src/outbox/relay/publishers.ts')).not.toContain('amqp');
-    expect(read('deploy/outbox-relay.yaml')).toContain('command: ["node", "dist/outbox/relay/main.js"]');
+    expect(read('deploy/outbox-relay.service')).toContain('node dist/outbox/relay/main.js');
     expect(read('deploy/outbox-relay.service')).toContain('parcels-outbox-relay');
   });
 
@@ -136,13 +136,7 @@ describe('outboxify relay', () => {
     expect(notes.mock.calls.join('')).toContain('set PARCELS_DB as the service has it');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("setting('PARCELS_DB', exampleUrl)");
-    for (const file of [
-      'src/outbox/README.md',
-      'src/outbox/relay/fault.ts',
-      'deploy/outbox-relay.service',
-      'deploy/outbox-relay.supervisord.conf',
-      'deploy/outbox-relay.yaml',
-    ])
+    for (const file of ['src/outbox/README.md', 'src/outbox/relay/fault.ts', 'deploy/outbox-relay.service'])
       expect(read(file)).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
   });
 

@@ -21,6 +21,7 @@ import { adapt, placeWithImports, renderRoutesFile } from '../../templates/place
 import { relayFrame, renderRelayFiles } from '../../templates/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
 import { isBundled, relayEntry } from '../../templates/relay-entry.js';
+import { withChosenUnits, type UnitWishes } from '../../templates/relay-units.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
 import { renderPresentBuses } from '../../templates/support-files.js';
 import { relayDriver } from '../../templates/variants.js';
@@ -31,10 +32,11 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { recordFiles } from '../update/record.js';
+import { assertParts } from './parts.js';
 import { chooseTransports, findPeers } from './transports.js';
 
 /** What a relay is to be made for. */
-export interface Wanted {
+export interface Wanted extends UnitWishes {
   readonly service: ServiceConfig;
   readonly routes: readonly RouteEntry[];
   /** Root module as the user names it. */
@@ -61,7 +63,7 @@ export interface Generated {
 /** The relay's files for the publishers that it needs. */
 export async function generateRelay(
   context: CommandContext,
-  { service: given, routes, module, transport = [], leader }: Wanted,
+  { service: given, routes, module, transport = [], leader, ...wishes }: Wanted,
 ): Promise<Generated> {
   const { workspace, config } = context;
   const known = readGenerated(workspace, given);
@@ -105,7 +107,11 @@ export async function generateRelay(
     routeFiles: readRouteFiles(workspace, service),
   };
 
-  const rendered = [...renderRelayFiles(service, tables, plan), ...renderDeploymentFiles(workspace, service)];
+  assertParts(service, wishes.with, ['monitoring']);
+  const rendered = [
+    ...renderRelayFiles(service, tables, plan),
+    ...withChosenUnits(workspace, service, renderDeploymentFiles(workspace, service), wishes),
+  ];
   const formatted = await formatNewFiles(workspace, rendered);
   const fresh = rendered.find(({ file }) => file === publishersFile)?.content ?? '';
   // These lines stay out of the record, so that `update` keeps them as it keeps the user's own.

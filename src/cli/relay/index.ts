@@ -49,14 +49,16 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const reasons = (await gate(context, routes, result)).filter(
     ({ code }) => code !== 'no-routes' || options.transport === undefined,
   );
-  const { module, transport, leader } = options;
+  const { module, transport, leader, deploy } = options;
   const open = [
     ...(options.force === undefined ? reasons : []),
     ...(await olderCode(context, service)),
     ...findOldSettings(context.workspace, service),
   ];
   const generated =
-    open.length > 0 ? null : await generateRelay(context, { service, routes, module, transport, leader });
+    open.length > 0
+      ? null
+      : await generateRelay(context, { service, routes, module, transport, leader, deploy, with: options.with });
   const outcome = generated === null ? refused(open) : await apply(context, options, { service, ...generated });
   report(context, options, {
     outcome,

@@ -14,6 +14,7 @@ import { renderPresentLibrary } from '../../templates/library.js';
 import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../../templates/place.js';
 import { renderRelayFiles } from '../../templates/relay-files.js';
 import { publishersIn } from '../../templates/publishers.js';
+import { withChosenUnits } from '../../templates/relay-units.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '../../templates/support-files.js';
 import {
@@ -84,7 +85,10 @@ export function renderAgain(
     ...tests,
     ...(service.runtime === undefined ? flat() : renderUsedRuntime(workspace, service, tables, files.keys())),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))
-      ? [...renderRelayFiles(service, tables, relay), ...renderDeploymentFiles(workspace, service)]
+      ? [
+          ...renderRelayFiles(service, tables, relay),
+          ...withChosenUnits(workspace, service, renderDeploymentFiles(workspace, service)),
+        ]
       : []),
     ...(has('routes') ? renderRoutesFile(service, style, routeTransports(textOf(`routes${extension}`))) : []),
   ];
