@@ -4,11 +4,12 @@ import { declaredVersion, installedVersion } from '../templates/compiler-setting
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
-import { outboxFolders } from '../workspace/services.js';
+import { generatedFolders } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/style-tools.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
+import { declareRuntimeImports } from './runtime-dependencies.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'>;
 
@@ -19,7 +20,8 @@ const ownPaths = ['.outboxify', 'OUTBOX-MIGRATION.md', 'outboxify.json'];
  * Adds the changes to the project's tool settings that keep its format check and linter green after these changes:
  * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript.
  */
-export async function withExemptions(project: Project, changes: readonly Change[]): Promise<readonly Change[]> {
+export async function withExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
+  const changes = [...given, ...declareRuntimeImports(project, given)];
   const { workspace } = project;
   const written = changes.filter(({ before, after }) => after !== null && after !== before);
   const isChecked = (file: string): boolean =>
@@ -34,7 +36,7 @@ export async function withExemptions(project: Project, changes: readonly Change[
   const own = checked.some(({ file }) => isOwn(file)) ? ownPaths : [];
   const records = checked.map(({ file }) => file).filter((file) => path.posix.basename(file) === recordName);
   const created = checked.filter(({ file, before }) => before === null && !isOwn(file)).map(({ file }) => file);
-  const folders = outboxFolders(workspace, project.config);
+  const folders = generatedFolders(workspace, project.config);
   const placeOf = (file: string): string => folders.find((folder) => isInFolder(file, folder)) ?? file;
   const unformatted: string[] = [];
   for (const file of created)

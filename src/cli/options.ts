@@ -44,6 +44,8 @@ export interface ExplainOptions extends CommonOptions {
 export interface InitOptions extends CommonOptions, GitOptions {
   /** Replaces an existing `outboxify.json`. */
   readonly force?: boolean;
+  /** A new folder for one run time of several services; false: each gets its own. */
+  readonly sharedRuntime?: string | false;
   /** Database of the services whose code does not show it. */
   readonly database?: MigrationOptions['database'];
 }

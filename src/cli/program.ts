@@ -104,6 +104,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('init'), dataFormats)
     .option('--force', 'replace an existing outboxify.json')
     .addOption(databaseOption())
+    .option('--shared-runtime <folder>', 'put the run time of similar services into this new package or folder')
+    .option('--no-shared-runtime', 'give each service a run time of its own')
     .action(run(commands.init));
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)

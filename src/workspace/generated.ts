@@ -6,7 +6,7 @@ import { checksumOf, isChecksum } from './checksum.js';
 import { defaultConfig } from './config.js';
 import { checkConfig } from './config-check.js';
 import { isObject, toObject } from './json.js';
-import { isRuntimeFile } from './layout.js';
+import { sharesRuntime, isRuntimeFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
@@ -28,7 +28,7 @@ export interface GeneratedCode {
 /** Name of the record of a service. */
 export const recordName = '.generated.json';
 
-type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
+type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime' | 'runtimeImport'>;
 
 /** Where the record of a service is: beside its code, so that it is one, whether a command runs in the service's folder or in that of a whole workspace. */
 export function generatedFile({ outbox }: Pick<Placed, 'outbox'>): string {
@@ -96,6 +96,9 @@ export function writeGenerated(
   const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);
   const record = {
     schemaVersion: service.runtime === undefined ? 1 : 2,
+    ...(sharesRuntime(service)
+      ? { runtime: path.posix.relative(service.outbox, service.runtime ?? ''), runtimeImport: service.runtimeImport }
+      : {}),
     orm: stack.orm,
     database: stack.database,
     tables,

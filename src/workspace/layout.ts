@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import { isInFolder, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
+import { recordedRuntime } from './shared-runtimes.js';
 
 export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
@@ -40,20 +41,25 @@ export function nameInLayout(service: Layout, file: string): string {
   return path.posix.relative(folders.find((folder) => isInFolder(file, folder)) ?? service.outbox, file);
 }
 
-/** Sets `runtime`, unless the service has generated code in the flat layout. */
+/** Sets `runtime` to where the code is, or else is to go. A service with code in the flat layout gets none. */
 export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceConfig): ServiceConfig {
   if (service.orm === 'doctrine') return service;
-  const { runtime = ownRuntime(service), ...flat } = service;
+  const { runtime = ownRuntime(service), runtimeImport: _, ...flat } = service;
   const hasCode = (folder: string): boolean =>
     ['rows', 'store', 'inbox', 'scope'].some((name) =>
       ['ts', 'js'].some((extension) => workspace.read(joinPath(folder, `${name}.${extension}`)) !== null),
     );
-  const isMoved = /"schemaVersion":\s*2\b/.test(workspace.read(joinPath(service.outbox, '.generated.json')) ?? '');
-  return hasCode(service.outbox) && !isMoved ? flat : { ...service, runtime };
+  const recorded = recordedRuntime(workspace, service.outbox);
+  if (recorded === null) return hasCode(service.outbox) ? flat : { ...service, runtime };
+  // If the folder was renamed, only the configuration knows where it is.
+  return !hasCode(recorded.runtime) && hasCode(runtime) ? { ...service, runtime } : { ...flat, ...recorded };
 }
 
 /** Returns the service as outboxify.json states it: a run time in the usual place is not named. */
 export function withoutUsualRuntime(service: ServiceConfig): ServiceConfig {
-  const { runtime: _, ...rest } = service;
-  return sharesRuntime(service) ? service : rest;
+  return sharesRuntime(service) ? service : withoutRuntime(service);
+}
+
+export function withoutRuntime({ runtime: _, runtimeImport: __, ...service }: ServiceConfig): ServiceConfig {
+  return service;
 }

@@ -6,6 +6,7 @@ import { findManifests, type Manifest } from './manifests.js';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
 import { resolveServices, sourceFolder } from './services.js';
 import { filesIn, isBeside, type Workspace } from './workspace.js';
+import { withoutRuntime } from './layout.js';
 
 /** Files that make their folder a package or a project of a monorepo. */
 export const PROJECT_FILES = ['package.json', 'project.json', 'tsconfig.lib.json', 'tsconfig.json'];
@@ -45,10 +46,9 @@ export function findLibrary(
         libraryOutboxes(workspace).includes(folder) ||
         (filesIn(workspace, folder).length === 0 && !exists(`${folder}.ts`) && !exists(`${folder}.js`)),
     );
-  const { runtime: _, ...flat } = service;
   return outbox === undefined
     ? `'${source}' has its own 'outbox' and 'outbox-scope' folders. Rename one: the rewrite needs it for generated code.`
-    : { ...flat, root, outbox };
+    : { ...withoutRuntime(service), root, outbox };
 }
 
 /** Returns the folders around a file, the innermost first, without the project's root. */
@@ -98,6 +98,6 @@ function isLinked(workspace: Workspace, root: string, range: string): boolean {
   return isMember && (range === '*' || range.replace(/^(?:[\^~]|>=)/, '') === readManifest(workspace, root)['version']);
 }
 
-function readManifest(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
+export function readManifest(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
   return toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
 }

@@ -18,10 +18,11 @@ import {
   type Detected,
 } from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
-import { ownRuntime, sharesRuntime, withLayout, withoutUsualRuntime } from './layout.js';
+import { withoutRuntime, ownRuntime, withLayout } from './layout.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
+import { recordedRuntime } from './shared-runtimes.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -59,7 +60,7 @@ export function completeServices(
   return partial.map((service) => {
     const { root, name } = service;
     const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
-    const complete = { ...withoutUsualRuntime(found), ...service };
+    const complete = { ...withoutRuntime(found), ...service };
     return withLayout(
       workspace,
       isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete,
@@ -98,8 +99,17 @@ export function outboxFolders(workspace: Workspace, { services }: Config): reado
 /** The outbox folders, and those in which a Node service's run time may lie. */
 export function generatedFolders(workspace: Workspace, config: Config): readonly string[] {
   const outboxes = outboxFolders(workspace, config);
-  const shared = config.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []);
-  return [...outboxes, ...outboxes.map((outbox) => ownRuntime({ outbox })), ...new Set(shared)];
+  const places =
+    config.services.length > 0
+      ? config.services
+      : outboxes.flatMap((outbox) => recordedRuntime(workspace, outbox) ?? []);
+  return [
+    ...new Set([
+      ...outboxes,
+      ...outboxes.map((outbox) => ownRuntime({ outbox })),
+      ...places.flatMap(({ runtime }) => runtime ?? []),
+    ]),
+  ];
 }
 
 /** An outbox folder in the root stays there, because earlier versions did not look at the entry point. */

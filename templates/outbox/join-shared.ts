@@ -11,7 +11,7 @@ Object.assign(runtime, { capture, captureCall });
 const state = { frames, joins, runtime };
 const host = registry.host ?? { joinPool: joinHere, state };
 registry.host = host;
-if (host.state !== state) adopt(host.state as typeof state);
+if ((host.state as typeof state).frames !== frames) adopt(host.state as typeof state);
 for (const pool of registry.waiting.splice(0)) host.joinPool(pool);
 
 /** A pool is joined once, so this folder runs its scopes in the context of the first one. A scope of either then joins the other's. */

@@ -24,6 +24,7 @@ import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { analyseProject } from '../analyse.js';
+import { shareRuntimes, withPlace } from './shared-runtime.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -51,7 +52,12 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     earlier: kept.services,
     asker: canAsk ? (await import('../../wizard/ask.js')).terminalAsker : null,
   });
-  const services = detected.map((service) => withMigrations(service, workspace));
+  const complete = detected.map((service) => {
+    const earlier = kept.services.find(({ root }) => root === service.root);
+    const isKept = earlier?.runtime !== undefined && options.sharedRuntime !== false;
+    return withMigrations(isKept ? withPlace(service, { ...earlier, runtime: earlier.runtime }) : service, workspace);
+  });
+  const { services, ...sharing } = shareRuntimes(workspace, complete, options.sharedRuntime);
   const config: Config = { ...kept, services: services.map(withoutUsualRuntime) };
   const changes = await withExemptions({ workspace, config }, [
     {
@@ -59,6 +65,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
       before,
       after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n`,
     },
+    ...sharing.changes,
   ]);
   await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file));
   const { unresolved, stacks } = analysis.result;
@@ -71,6 +78,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   for (const service of services)
     for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
       out.note(note);
+  for (const note of sharing.notes) out.note(note);
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;

@@ -35,6 +35,7 @@ import { checkSymfonyCode } from './symfony.js';
 import { withSlots } from './route-slots.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
+import { findOtherKind } from '../../templates/runtime-kind.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -84,6 +85,10 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     ...plan.refusals,
     ...compiler.refusals,
     ...findOldDriver(context.workspace, service),
+    ...findOtherKind(context.workspace, context.config.services, {
+      ...service,
+      database: plan.database ?? service.database,
+    }),
     ...code.refusals,
     ...symfony.refusals,
     ...wouldRename(context, service, toKeep),

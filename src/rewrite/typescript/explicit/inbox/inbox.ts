@@ -101,7 +101,7 @@ function guardNoState({ fn, context }: SubscriberCode): void {
   if (change !== undefined)
     refuse(
       'subscriber-shape',
-      `${describe(change.node)} changes what the service keeps in memory, which neither commits with the inbox record nor is taken back with it. Use '--form captured'.`,
+      `${describe(change.node)} changes what the service keeps in memory, which neither commits with the inbox record nor is taken back with it. Set 'form' of the service in outboxify.json to 'captured'.`,
     );
 }
 

@@ -1,0 +1,103 @@
+import type { ServiceConfig } from '../../core/config.js';
+import { groupBy } from '../../core/group.js';
+import { runtimeKind } from '../../templates/runtime-kind.js';
+import { hasCodeFor } from '../../templates/variants.js';
+import { generatedFile } from '../../workspace/generated.js';
+import { sharesRuntime } from '../../workspace/layout.js';
+import { packageOf } from '../../workspace/libraries.js';
+import { findManifests } from '../../workspace/manifests.js';
+import { joinPath } from '../../workspace/paths.js';
+import { applicationRoots } from '../../workspace/services.js';
+import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
+import type { Change } from '../../workspace/sink.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { findRuntimeLibrary, type Group } from './runtime-library.js';
+import { planRuntimePackage, refuse } from './runtime-package.js';
+
+interface Sharing {
+  readonly services: readonly ServiceConfig[];
+  readonly changes: readonly Change[];
+  readonly notes: readonly string[];
+}
+
+/** Gives services with the same stack one run time: in the folder that is asked for, else in a library that they all use. */
+export function shareRuntimes(
+  workspace: Workspace,
+  given: readonly ServiceConfig[],
+  wish: string | false | undefined,
+): Sharing {
+  if (wish === false) return { services: given, changes: [], notes: [] };
+  const hasCode = (service: ServiceConfig): boolean =>
+    service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
+  const open = given.filter(
+    (each) => canShare(workspace, each) && (wish === undefined ? !hasCode(each) && !sharesRuntime(each) : true),
+  );
+  const groups = [...groupBy(open, (service) => runtimeKind(workspace, service)).values()]
+    .flatMap(([first, ...rest]): Group[] => (first === undefined || rest.length === 0 ? [] : [[first, ...rest]]))
+    .sort((a, b) => b.length - a.length);
+  if (wish !== undefined && groups.length === 0)
+    refuse('No two Node services have the same ORM, database and compiler settings.', "Leave out '--shared-runtime'.");
+  let services = given;
+  const changes: Change[] = [];
+  const notes: string[] = [];
+  for (const group of groups) {
+    const names = group.map(({ name }) => `'${name}'`).join(', ');
+    const asked = wish !== undefined && group === groups[0] ? planFolder(workspace, group, wish) : null;
+    const place = asked?.place ?? findRuntimeLibrary(workspace, group, services);
+    if (place === null) {
+      notes.push(
+        `${names} each get a run time of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
+      );
+      continue;
+    }
+    services = services.map((each) => (group.includes(each) ? withPlace(each, place) : each));
+    changes.push(...(asked?.changes ?? []));
+    notes.push(`${names} share one run time in '${place.runtime}'. ${adviceOn(place, asked !== null)}`);
+    if (group.some(hasCode))
+      notes.push("To move the code that they have, run 'outboxify update --move-runtime --write'.");
+  }
+  return { services, changes, notes };
+}
+
+export function withPlace(
+  { runtimeImport: _, ...service }: ServiceConfig,
+  { runtime, runtimeImport }: RuntimePlace,
+): ServiceConfig {
+  return { ...service, runtime, ...(runtimeImport === undefined ? {} : { runtimeImport }) };
+}
+
+/** A run time serves one service in a process, so a package that another one loads keeps its own. */
+function canShare(workspace: Workspace, service: ServiceConfig): boolean {
+  const { root, database } = service;
+  const manifests = findManifests(workspace);
+  const name = manifests.find((each) => each.root === root)?.name ?? '';
+  const isLoaded = manifests.some(({ dependencies }) => dependencies.has(name));
+  return (
+    hasCodeFor(service) && database !== null && root !== '.' && !isLoaded && applicationRoots(workspace).includes(root)
+  );
+}
+
+function planFolder(workspace: Workspace, group: Group, given: string): ReturnType<typeof planRuntimePackage> {
+  const folder = joinPath(given).replace(/\/$/, '');
+  if (
+    !/^(?:[\w@][\w.-]*\/)*[a-z\d][a-z\d-]*[a-z\d]$/.test(folder) ||
+    filesIn(workspace, folder).length > 0 ||
+    workspace.read(folder) !== null
+  )
+    refuse(
+      `'${given}' cannot take the run time.`,
+      "Name a new folder in the project, in lower case, such as 'packages/outbox'.",
+    );
+  const isSamePackage = group.every(
+    ({ root }) => packageOf(workspace, root)?.root === packageOf(workspace, folder)?.root,
+  );
+  return isSamePackage ? { place: { runtime: folder }, changes: [] } : planRuntimePackage(workspace, group, folder);
+}
+
+function adviceOn({ runtimeImport }: RuntimePlace, isNew: boolean): string {
+  if (!isNew)
+    return `${runtimeImport === undefined ? '' : 'Rebuild that package after a step adds to it. '}For a copy in each, run 'outboxify init --force --no-shared-runtime'.`;
+  return runtimeImport === undefined
+    ? 'Add that folder to their images. If they import nothing else from outside their own folders, tsc will put its output one level deeper.'
+    : 'Install the dependencies again, build that package before the services, and add it to their images.';
+}

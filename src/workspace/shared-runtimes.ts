@@ -1,0 +1,27 @@
+// The record of a service says where its run time is, so that a command finds it without the monorepo's configuration too.
+import type { ServiceConfig } from '../core/config.js';
+import { parseLooseJson, toObject } from './json.js';
+import { joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
+
+export type RuntimePlace = Required<Pick<ServiceConfig, 'runtime'>> & Pick<ServiceConfig, 'runtimeImport'>;
+
+/** Returns where the record in an outbox folder has a Node run time; null without a record, and in the flat layout. */
+export function recordedRuntime(workspace: Pick<Workspace, 'read'>, outbox: string): RuntimePlace | null {
+  const text = workspace.read(joinPath(outbox, '.generated.json')) ?? '';
+  if (!/"schemaVersion":\s*2\b/.test(text)) return null;
+  const { runtime, runtimeImport } = toObject(parseLooseJson(text));
+  return {
+    runtime: joinPath(outbox, typeof runtime === 'string' ? runtime : 'runtime'),
+    ...(typeof runtimeImport === 'string' ? { runtimeImport } : {}),
+  };
+}
+
+/** Returns the folders of the run times that services import by a package's name, by that specifier. */
+export function runtimesByImport(workspace: Workspace): ReadonlyMap<string, string> {
+  const records = workspace.files().filter((file) => file.endsWith('/.generated.json'));
+  const places = records.flatMap((file) => recordedRuntime(workspace, joinPath(file, '..')) ?? []);
+  return new Map(
+    places.flatMap(({ runtime, runtimeImport }) => (runtimeImport === undefined ? [] : [[runtimeImport, runtime]])),
+  );
+}
