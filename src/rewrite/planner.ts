@@ -45,7 +45,7 @@ import { renderSnippet } from './typescript/captured/snippet.js';
 import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from './typescript/stacks/supported.js';
 import { isJoined } from '../workspace/joins.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
-import { withExplicitCode } from './typescript/generated-imports.js';
+import { withExplicitCode } from './typescript/trace/generated-imports.js';
 
 /** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {

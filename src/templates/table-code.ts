@@ -44,7 +44,12 @@ export function tableExports(
   const isExplicit = service.form === 'explicit';
   const isCaptured = hasScopeFor(service) && (role === 'outbox' ? hasDelivery : !isExplicit);
   const byHand = [...explicitExports[role], { stem: 'database', names: ['inTransaction'] }];
-  return [...(isCaptured ? capturedExports[role] : []), ...(isManual || isExplicit || !isCaptured ? byHand : [])];
+  const enlist = isManual && isCaptured ? [{ stem: 'enlist', names: ['enlist'] }] : [];
+  return [
+    ...(isCaptured ? capturedExports[role] : []),
+    ...enlist,
+    ...(isManual || isExplicit || !isCaptured ? byHand : []),
+  ];
 }
 
 /** Whether `migration` has written the code of a table. */

@@ -50,7 +50,8 @@ export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceC
       ['ts', 'js'].some((extension) => workspace.read(joinPath(folder, `${name}.${extension}`)) !== null),
     );
   const recorded = recordedRuntime(workspace, service.outbox);
-  if (recorded === null) return hasCode(service.outbox) ? flat : { ...service, runtime };
+  const hasRecord = workspace.read(joinPath(service.outbox, '.generated.json')) !== null;
+  if (recorded === null) return hasRecord || hasCode(service.outbox) ? flat : { ...service, runtime };
   // If the folder was renamed, only the configuration knows where it is.
   return !hasCode(recorded.runtime) && hasCode(runtime) ? { ...service, runtime } : { ...flat, ...recorded };
 }

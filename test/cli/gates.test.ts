@@ -18,7 +18,7 @@ function open(files: Record<string, string>) {
 
 async function migrate(files: Record<string, string>) {
   const { cwd, run } = open({ ...orderProject, ...files });
-  for (const table of ['outbox', 'inbox']) await run(`migration ${table} --write`);
+  for (const table of ['outbox', 'inbox']) await run(`migration ${table} --manual --write`);
   await run('rewrite OrderService.place --to dual-publish --write');
   await run('check --update-baseline');
   return { cwd, run };
@@ -38,7 +38,7 @@ import { CommandBus, CommandHandler } from '@nestjs/cqrs';
 import { EventPattern } from '@nestjs/microservices';
 import { DataSource, EntityManager, Repository } from 'typeorm';
 import { Order } from './order';
-import { isFirstDelivery } from './outbox/inbox';
+import { isFirstDelivery } from './outbox';
 
 export class Count {}
 

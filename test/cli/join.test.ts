@@ -112,7 +112,7 @@ describe('the first set-up', () => {
     const { setUp, read } = project(packages, { 'src/db.ts': `${source}\n` });
     expect(await setUp()).toMatchObject({ outcome: 'written' });
     expect(read('src/db.ts')).toContain(joined);
-    expect(read('src/db.ts')).toContain("import { joinPool } from './outbox/join';");
+    expect(read('src/db.ts')).toContain("import { joinPool } from './outbox';");
   });
 
   it.each([
@@ -179,7 +179,7 @@ describe('a service whose pool is not joined', () => {
     service.edit(
       'src/db.ts',
       'export const pool = new Pool()',
-      "import { joinPool } from './outbox/join';\nexport const pool = joinPool(new Pool())",
+      "import { joinPool } from './outbox';\nexport const pool = joinPool(new Pool())",
     );
     expect((await service.run('update', '--join', '--write')).reasons).toMatchObject([{ code: 'pool-joined' }]);
     expect(service.read('src/orders.ts')).not.toContain('enlist');

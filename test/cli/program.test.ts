@@ -62,6 +62,8 @@ describe('a command line and the options it becomes', () => {
     ['--cwd shop --format json scan --cwd other', 'scan', { ...usual, format: 'json', cwd: 'other', paths: [] }],
     ['explain OrderService.place', 'explain', { ...usual, subject: 'OrderService.place' }],
     ['init', 'init', usual],
+    ['migration inbox --manual', 'migration', { ...usual, table: 'inbox', manual: true }],
+    ['update --move-runtime --overwrite', 'update', { ...usual, moveRuntime: true, overwrite: true }],
     ['init --force --format json', 'init', { ...usual, format: 'json', force: true }],
     ['init --database mariadb', 'init', { ...usual, database: 'mariadb' }],
     ['plan', 'plan', usual],
@@ -195,6 +197,8 @@ describe('a command line and the options it becomes', () => {
     ['relay --cdc debezium --rows delete', 'relay', { ...usual, cdc: 'debezium', rows: 'delete' }],
     ['relay --switch polling --db postgres://h/d', 'relay', { ...usual, switch: 'polling', db: 'postgres://h/d' }],
     ['relay --switch cdc --connect http://h:8083', 'relay', { ...usual, switch: 'cdc', connect: 'http://h:8083' }],
+    ['init --shared-runtime libs/outbox', 'init', { ...usual, sharedRuntime: 'libs/outbox' }],
+    ['init --no-shared-runtime', 'init', { ...usual, sharedRuntime: false }],
     ['update --join', 'update', { ...usual, join: true }],
     ['update --service orders --write', 'update', { ...usual, write: true, service: 'orders' }],
     [

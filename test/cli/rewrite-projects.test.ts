@@ -123,8 +123,8 @@ it('imports the files that a rewrite creates through the same alias as those tha
   });
   await runOk(root, ['migration', 'outbox', '--write']);
   await runOk(root, rewrite);
-  const specifiers = readText(root, 'src/shop/orders/place.ts').match(/[^']*\/outbox\/[^'/]*/g);
-  expect(specifiers?.sort()).toEqual(['@app/outbox/join', '@app/outbox/routes', '@app/outbox/scope']);
+  const specifiers = readText(root, 'src/shop/orders/place.ts').match(/[^']*\/outbox[^']*/g);
+  expect(specifiers?.sort()).toEqual(['@app/outbox']);
 });
 
 describe("a shared library's outbox folder", () => {

@@ -54,7 +54,7 @@ test('a job that records its failure keeps its work, but not with older generate
   }
 }
 new Worker('bills', bill);`);
-  const file = path.join(cwd, 'src/outbox/scope.ts');
+  const file = path.join(cwd, 'src/outbox/runtime/scope.ts');
   const current = readFileSync(file, 'utf8');
   writeFileSync(file, current.replaceAll('isKept', 'other'));
   expect(JSON.stringify((await run('inbox', 'bill')).reasons)).toContain('outboxify update');

@@ -114,7 +114,7 @@ export async function place(order: object) {
   const { stdout, stderr } = await rewrite('--answer', 'client:orders:bullmq-pro=by-hand');
   expect.soft(stdout + stderr).toContain("may no longer reach 'throw new Error('final');'");
   const specifiers = readFileSync(path.join(cwd, 'src/orders.ts'), 'utf8').match(/(?<=from ').*(?=')/g);
-  expect(specifiers).toContain('@/outbox/scope');
+  expect(specifiers).toContain('@/outbox');
   expect(specifiers).toEqual(specifiers.toSorted());
 });
 
@@ -133,5 +133,5 @@ test("set-up exempts its files from Oxlint, and keeps its test out of a nested p
     (await outboxify(['migration', 'outbox', '--write', '--format', 'json'], { cwd })).stdout,
   );
   expect(files.map((file) => file.path)).toContain('src/outbox/store.test.js');
-  expect(readFileSync(path.join(cwd, 'src/outbox/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
+  expect(readFileSync(path.join(cwd, 'src/outbox/runtime/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
 });

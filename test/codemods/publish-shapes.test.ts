@@ -88,8 +88,11 @@ test('generated code of an earlier release gets no rewrite that it cannot run', 
   );
   await rewrite('plain');
   expect(await obstacles()).toMatchObject({ mixed: '', old: '' });
-  write('src/outbox/capture.js', read('src/outbox/capture.js').replaceAll('sendAs', 'other'));
-  write('src/outbox/legacy-send.js', read('src/outbox/legacy-send.js').replaceAll('watchRequest', 'other'));
+  write('src/outbox/runtime/capture.js', read('src/outbox/runtime/capture.js').replaceAll('sendAs', 'other'));
+  write(
+    'src/outbox/runtime/legacy-send.js',
+    read('src/outbox/runtime/legacy-send.js').replaceAll('watchRequest', 'other'),
+  );
   expect(await obstacles()).toMatchObject({ mixed: 'no-outbox', old: 'no-outbox' });
 });
 
@@ -123,7 +126,7 @@ exports.move = () => { exports.moving = process.env.TOPIC; };`,
   const names = ['topics', 'keys', 'frozen', 'computed', 'changed', 'transports'];
   for (const name of names) await rewrite(name);
   expect(await stages()).toEqual(names.map((name) => `${name} dual-publish`));
-  const destinations = [...read('src/loans.js').matchAll(/routes\/([\w-]+)/g)].map(
+  const destinations = [...read('src/outbox/index.js').matchAll(/routes\/([\w-]+)/g)].map(
     ([, stem]) => /destinations: \[(.*)\]/.exec(read(`src/outbox/routes/${stem}.js`))?.[1],
   );
   expect(destinations.sort().join(' ')).toBe("'*' '*' 'books' 'books' 'both' 'both' 'fine.set' 'loan.due' 'loan.late'");

@@ -155,7 +155,7 @@ test('one event goes to two clients on a route each', async () => {
   ]);
   await run('rewrite', 'Loans.both', '--undo', '--write');
   expect(read('src/loans.ts')).toBe(before);
-  write('src/outbox/capture.ts', read('src/outbox/capture.ts').replaceAll('ownRoutes', 'other'));
+  write('src/outbox/runtime/capture.ts', read('src/outbox/runtime/capture.ts').replaceAll('ownRoutes', 'other'));
   expect(await agree('Loans.both')).toContain('too old');
 });
 

@@ -63,7 +63,7 @@ const main = `(async () => {
   });
   const service = new (require('./src/order.service').OrderService)(source.getRepository(Order), new (require('./src/events').Events)(client));
   for (const id of ['up', 'down']) await service.renew({ id });
-  await require('./src/outbox/send-notes').flushSendNotes();
+  await require('./src/outbox/runtime/send-notes').flushSendNotes();
   console.log(JSON.stringify(await source.query('SELECT aggregate_id AS id, last_error AS note FROM outbox ORDER BY 1')));
   await source.destroy();
 })();`;

@@ -57,7 +57,7 @@ describe('place', () => {
     symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(cwd, 'node_modules'));
     const main = `(async () => {
     const { db, start, place } = require('./src/orders');
-    const { storedEvents } = require('./src/outbox/stored-events');
+    const { storedEvents } = require('./src/outbox/runtime/stored-events');
     await db.raw('CREATE TABLE items (id int)');
     await db.migrate.latest({ directory: 'migrations' });
     await start();
@@ -77,12 +77,13 @@ test('removes an explicit publish that was wrapped for a scope, with the imports
   const { cwd, run, read } = await project(orderProject);
   const file = 'src/order.service.ts';
   await run('rewrite OrderService.place --to dual-publish --write');
+  await run('migration outbox --manual --write');
   const wrapped = read(file)
     .replace(/(noteSend\(this\.\w+\))\.emit\(/, 'capture(nestBus, $1).emit(')
     .replace(/(this\.\w+)\.manager\.transaction\(/, 'enlist($1).manager.transaction(');
   expect(wrapped.match(/capture\(|enlist\(/g)).toHaveLength(2);
   const imports = { capture: 'capture', enlist: 'enlist', nestBus: 'buses/nest' };
-  const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/${stem}';\n`);
+  const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/runtime/${stem}';\n`);
   writeFileSync(path.join(cwd, file), head.join('') + wrapped);
   await run('rewrite OrderService.place --to outbox-only --force test --write');
   expect(read(file)).not.toMatch(/capture|nestBus|noteSend|emit\('order.placed'/);

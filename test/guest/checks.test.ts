@@ -55,13 +55,13 @@ describe('a rewrite', () => {
     const cwd = parcelsService({});
     const file = path.join(cwd, 'app/index.js');
     await runAll(cwd, 'migration outbox --write');
-    writeFileSync(file, `const { waitFor } = require('./outbox/scope');\n${readFileSync(file, 'utf8')}`);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('{ joinPool }', '{ joinPool, waitFor }'));
     await runAll(cwd, 'rewrite pack --to dual-publish --write');
-    expect(readFileSync(file, 'utf8').match(/.*outbox\/scope.*/g)).toEqual([
-      "const { waitFor, withOutbox } = require('./outbox/scope');",
+    expect(readFileSync(file, 'utf8').match(/\{[^{}]*\} = require\('.\/outbox.*/g)).toEqual([
+      expect.stringMatching(/waitFor,[^]*withOutbox/),
     ]);
     const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
-    expect(recorded()).toContain('"buses/amqplib.js"');
+    expect(recorded()).toContain('"runtime/buses/amqplib.js"');
   });
 });
 

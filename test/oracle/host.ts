@@ -92,17 +92,17 @@ export async function createHost(
   const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
     if (name === 'src/broker') return queue.clients;
     if (name === 'src/row-id') return { rowId: queue.rowId };
-    const file = [`${name}.ts`, `${name}.js`].find((each) => each in files);
+    const file = [`${name}.ts`, `${name}.js`, `${name}/index.ts`, `${name}/index.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
     const text = files[file] ?? '';
-    const [cache, key] = /^src\/(?:case-|outbox\/routes)/.test(file) ? [own, file] : [shared, file + text];
+    const [cache, key] = /^src\/(?:case-|outbox\/(?:routes|index))/.test(file) ? [own, file] : [shared, file + text];
     const known = cache.get(key);
     if (known !== undefined) return known.exports;
     const module = { exports: {} as Exports };
     cache.set(key, module);
     const require = (specifier: string): unknown =>
       specifier.startsWith('.')
-        ? loadModule(files, path.posix.join(name, '..', specifier.replace(/\.js$/, '')), own)
+        ? loadModule(files, path.posix.join(file, '..', specifier.replace(/\.js$/, '')), own)
         : loadPackage(specifier);
     const scope = { module, exports: module.exports, require, ...globals };
     compileFunction(file.endsWith('.ts') ? toCommonJs(text) : text, Object.keys(scope), { filename: file })(

@@ -3,9 +3,10 @@ import { planMigration } from '../../src/cli/migration/plan.js';
 import { planJoin } from '../../src/join/plan-join.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
 import { codeStyleOf } from '../../src/templates/code-style.js';
-import { inLanguage } from '../../src/templates/javascript/convert.js';
+import { planEntry } from '../../src/templates/entry.js';
 import { renderJoinFiles } from '../../src/templates/join.js';
-import { placeWithImports } from '../../src/templates/place.js';
+import { renderWithImports } from '../../src/templates/place.js';
+import { tableExports } from '../../src/templates/table-code.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -94,6 +95,8 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
   for (const role of hasInbox ? (['outbox', 'inbox'] as const) : (['outbox'] as const)) {
     const request = { workspace: memoryWorkspace({ ...files }), config: defaultConfig, service, role, ...wishes };
     for (const { file, after } of planMigration(request).changes) files[file] = after ?? '';
+    for (const { file, after } of planEntry(request.workspace, service, tableExports(service, role)))
+      files[file] = after;
   }
   if (!isJoined) return files;
   const project = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
@@ -189,7 +192,7 @@ export const byHand: Rewriter = ({ syntax, engine, isJavaScript, isJoined }, bas
   const service = { ...resolveServices(workspace, defaultConfig)[0], database: engine };
   const style = codeStyleOf(workspace, service);
   const names = ['enlist.ts', 'capture.ts', 'with-inbox.ts', 'buses/amqplib.ts', 'buses/kafkajs.ts'];
-  const files = inLanguage(placeWithImports({ service, tables: defaultConfig.tables, style }, names), style);
+  const files = renderWithImports({ service, tables: defaultConfig.tables, style }, names);
   const runtime = Object.fromEntries(files.map(({ file, content }) => [file, content]));
   return (program) => ({
     codemod: 'by-hand',

@@ -256,13 +256,13 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   '../size': ['sizeOf'],
   './events': ['events'],
   './items': ['early', 'earlyLater', 'itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
-  '../outbox/scope': ['afterCommit', 'waitFor', 'withOutbox'],
-  '../outbox/with-inbox': ['withInbox'],
-  '../outbox/enlist': ['enlist'],
-  '../outbox/capture': ['capture', 'captureCall'],
-  '../outbox/legacy-send': ['noteSend'],
-  '../outbox/buses/amqplib': ['amqpBus'],
-  '../outbox/buses/kafkajs': ['kafkaBus'],
+  '../outbox/runtime/scope': ['afterCommit', 'waitFor', 'withOutbox'],
+  '../outbox/runtime/with-inbox': ['withInbox'],
+  '../outbox/runtime/enlist': ['enlist'],
+  '../outbox/runtime/capture': ['capture', 'captureCall'],
+  '../outbox/runtime/legacy-send': ['noteSend'],
+  '../outbox/runtime/buses/amqplib': ['amqpBus'],
+  '../outbox/runtime/buses/kafkajs': ['kafkaBus'],
 };
 
 function importsOf(text: string, own: string): string {

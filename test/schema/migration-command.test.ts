@@ -77,7 +77,7 @@ describe('outboxify migration', () => {
     const { check } = await import('prettier');
     const files = outcome.files.map(({ path: file }) => ({ file, text: readFileSync(path.join(root, file), 'utf8') }));
     expect(files.length).toBeGreaterThan(4);
-    for (const { file, text } of files.filter((each) => each.file !== '.prettierignore')) {
+    for (const { file, text } of files.filter((each) => !/\.(?:prettierignore|gitattributes)$/.test(each.file))) {
       expect([
         file,
         await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file }),

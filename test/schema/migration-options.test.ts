@@ -182,7 +182,7 @@ describe('options of the table', () => {
 
   it('are in the code that uses the table', async () => {
     const { read } = await migration(project(['typeorm', 'pg']), { columns: 'debezium', partialIndex: true });
-    expect(read('src/outbox/rows.ts')).toContain(
+    expect(read('src/outbox/runtime/rows.ts')).toContain(
       '(id, aggregatetype, aggregateid, last_error, type, payload, occurred_at, available_at, status)',
     );
     expect(read('src/outbox/outbox-message.entity.ts')).toContain(
@@ -195,8 +195,10 @@ describe('options of the table', () => {
 
   it('have the code keep the trace context, on every database, and only when it is asked for', async () => {
     const valuesOf = async (options: Partial<MigrationOptions>): Promise<string> => {
-      const { read } = await migration(project(['typeorm', 'pg', '@opentelemetry/api']), options);
-      return ['rows', 'store', 'types', 'outbox-message.entity'].map((name) => read(`src/outbox/${name}.ts`)).join('');
+      const { read } = await migration(project(['typeorm', 'pg', '@opentelemetry/api']), { ...options, manual: true });
+      return ['runtime/rows', 'runtime/store', 'runtime/types', 'outbox-message.entity']
+        .map((name) => read(`src/outbox/${name}.ts`))
+        .join('');
     };
     expect(await valuesOf({})).not.toMatch(/trace/i);
     const traced = await valuesOf({ traceparent: true });
@@ -235,7 +237,7 @@ describe('options of the table', () => {
     expect(outcome.reasons).toContainEqual({
       code: 'code-without-trace',
       message: expect.stringContaining(
-        "'src/outbox/types.ts', 'src/outbox/rows.ts', 'src/outbox/store.ts' were written without",
+        "'src/outbox/runtime/rows.ts', 'src/outbox/runtime/types.ts' were written without",
       ) as string,
     });
   });

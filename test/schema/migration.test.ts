@@ -9,6 +9,7 @@ import { entityText } from '../../src/migrations/typeorm/entity.js';
 import { migrationFileName } from '../../src/migrations/typeorm/style.js';
 import { newTable } from '../../src/schema/create.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { flatLayout } from '../project.js';
 
 const now = 1_750_000_000_000;
 const config: Config = {
@@ -29,7 +30,12 @@ function plan(
   files: Record<string, string>,
   changed: { role?: 'outbox' | 'inbox'; name?: string; tables?: Partial<Config['tables']> } = {},
 ): MigrationPlan {
-  const workspace = memoryWorkspace({ 'package.json': manifest, 'src/data-source.ts': dataSource, ...files });
+  const workspace = memoryWorkspace({
+    'package.json': manifest,
+    'src/data-source.ts': dataSource,
+    ...flatLayout,
+    ...files,
+  });
   const [service] = resolveServices(workspace, config);
   if (service === undefined) throw new Error('no service');
   return planMigration({

@@ -27,7 +27,7 @@ async function project(): Promise<string> {
     'package.json': JSON.stringify({ name: 'orders', dependencies: { knex: '^3', pg: '^8', kafkajs: '^2' } }),
     'src/main.ts': 'export {};\n',
   });
-  await runOk(root, ['migration', 'outbox', '--write']);
+  await runOk(root, ['migration', 'outbox', '--manual', '--write']);
   write(root, 'src/outbox/routes/order-placed.ts', routeText('orderPlaced', 'order.placed', 'kafka'));
   return root;
 }
@@ -63,11 +63,11 @@ describe('the files in routes/', () => {
       'src/main.ts',
       `import { Kafka } from 'kafkajs';
 import knex from 'knex';
-import { kafkaBus } from './outbox/buses/kafkajs';
-import { capture } from './outbox/capture';
-import { enlist } from './outbox/enlist';
+import { kafkaBus } from './outbox/runtime/buses/kafkajs';
+import { capture } from './outbox/runtime/capture';
+import { enlist } from './outbox/runtime/enlist';
 import { orderPaid } from './outbox/routes/order-paid';
-import { withOutbox } from './outbox/scope';
+import { withOutbox } from './outbox/runtime/scope';
 
 const db = knex({ client: 'pg' });
 const producer = new Kafka({ brokers: [] }).producer();

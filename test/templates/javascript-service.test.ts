@@ -16,14 +16,14 @@ const database = await freshDatabase();
 
 const imports = {
   knex: 'knex',
-  '{ kafkaBus }': './outbox/buses/kafkajs.js',
-  '{ capture }': './outbox/capture.js',
-  '{ enlist }': './outbox/enlist.js',
-  '{ isFirstDelivery }': './outbox/inbox.js',
-  '{ integrationEvent }': './outbox/integration-event.js',
+  '{ kafkaBus }': './outbox/runtime/buses/kafkajs.js',
+  '{ capture }': './outbox/index.js',
+  '{ enlist }': './outbox/index.js',
+  '{ isFirstDelivery }': './outbox/index.js',
+  '{ integrationEvent }': './outbox/index.js',
   '{ orderPlaced }': './outbox/routes/order-placed.js',
-  '{ withOutbox }': './outbox/scope.js',
-  '{ store }': './outbox/store.js',
+  '{ withOutbox }': './outbox/index.js',
+  '{ store }': './outbox/index.js',
 };
 
 const main = `
@@ -65,7 +65,7 @@ describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', 
         'package.json': JSON.stringify({ name: 'orders', type, dependencies: { knex: '^3.1.0', pg: '^8' } }),
         'src/app.js': head.join('\n') + main,
       });
-      for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--write']);
+      for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--manual', '--write']);
       const { workspace, config } = await openContext({ cwd: root, quiet: true });
       const [service] = resolveServices(workspace, config);
       if (service === undefined) throw new Error('The project has no service.');

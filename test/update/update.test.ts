@@ -10,7 +10,7 @@ import { openWorkspace } from '../../src/workspace/disk.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
 import { diskSink } from '../../src/workspace/sink.js';
 import { outboxify } from '../cli/in-process.js';
-import { temporaryProject } from '../project.js';
+import { flatLayout, temporaryProject } from '../project.js';
 
 const service = { root: '.', outbox: 'src/outbox' };
 const record = 'src/outbox/.generated.json';
@@ -18,9 +18,10 @@ const store = 'src/outbox/store.ts';
 const breaker = 'src/outbox/relay/breaker.ts';
 let generated = '';
 
-/** A project with outbox, inbox and a relay for RabbitMQ, as the commands write them. */
+/** A project with outbox, inbox and a relay for RabbitMQ, in the flat layout, in which every file is merged. */
 beforeAll(async () => {
   generated = temporaryProject({
+    ...flatLayout,
     'package.json': JSON.stringify({
       name: 'parcels',
       dependencies: { typeorm: '^0.3.27', pg: '^8', amqplib: '^0.10' },

@@ -28,7 +28,7 @@ import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { importOf } from '../trace/client-source.js';
 import { isRuntimeFile } from '../../../workspace/layout.js';
 import { isExported } from '../../../workspace/entry.js';
-import { generatedSpecifier, entryEdits } from '../generated-imports.js';
+import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {

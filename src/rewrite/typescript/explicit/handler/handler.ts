@@ -24,7 +24,7 @@ import { readPublish, type PublishSite, type ReadPublishOptions } from '../messa
 import { guardUnchangedBehind } from '../message/stability.js';
 import { addRoutes } from '../routes.js';
 import { withoutExtension } from '../../../../templates/layout.js';
-import { generatedSpecifier, withExplicitCode } from '../../generated-imports.js';
+import { generatedSpecifier, withExplicitCode } from '../../trace/generated-imports.js';
 import { hasTableCode, importedFile, missingTableCode } from '../../../../templates/table-code.js';
 import { outboxLanguage } from '../../../../templates/language.js';
 

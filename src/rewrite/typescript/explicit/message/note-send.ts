@@ -11,7 +11,7 @@ import { takenNames } from '../../../../editing/scope.js';
 import type { PublishSite } from './publish.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
-import { generatedSpecifier } from '../../generated-imports.js';
+import { generatedSpecifier } from '../../trace/generated-imports.js';
 import { importedFile } from '../../../../templates/table-code.js';
 
 export interface SendNote {

@@ -1,16 +1,16 @@
-import type { ServiceConfig } from '../../core/config.js';
-import type { Edit } from '../../core/edit.js';
-import type { CodemodResult } from '../../core/outcome.js';
-import type { ts } from '../../core/typescript.js';
-import { specifierOf } from '../../editing/imports.js';
-import type { Project } from '../../editing/project.js';
-import { isCommonJs } from '../../editing/requires.js';
-import type { TableRole } from '../../schema/tables.js';
-import { planEntry, type Exported } from '../../templates/entry.js';
-import { renderSupportFiles } from '../../templates/support-files.js';
-import { explicitExports } from '../../templates/table-code.js';
-import type { Workspace } from '../../workspace/workspace.js';
-import type { CodemodContext } from '../engine/codemod.js';
+import type { ServiceConfig } from '../../../core/config.js';
+import type { Edit } from '../../../core/edit.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import type { ts } from '../../../core/typescript.js';
+import { specifierOf } from '../../../editing/imports.js';
+import type { Project } from '../../../editing/project.js';
+import { isCommonJs } from '../../../editing/requires.js';
+import type { TableRole } from '../../../schema/tables.js';
+import { planEntry, type Exported } from '../../../templates/entry.js';
+import { renderSupportFiles } from '../../../templates/support-files.js';
+import { explicitExports } from '../../../templates/table-code.js';
+import type { Workspace } from '../../../workspace/workspace.js';
+import type { CodemodContext } from '../../engine/codemod.js';
 
 /** Returns the specifier of a generated file. That of an entry is its folder, where that resolves to it. */
 export function generatedSpecifier(project: Project, source: ts.SourceFile, from: string, target: string): string {
