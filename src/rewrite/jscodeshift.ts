@@ -11,7 +11,7 @@ export type Transform = (file: FileInfo, api: API, options: Options) => Promise<
 /**
  * Makes a codemod run alone: `npx --no-install jscodeshift -t <this file> src/orders.service.ts`. It analyses the project around the
  * file (or `--project <dir>`) and rewrites what is at the codemod's stage in that file, proved as by the command.
- * What would change other files, too, is reported and left alone: `outboxify rewrite` and `outboxify inbox` do that.
+ * What would change other files of the team, too, is reported and left alone: `outboxify rewrite` and `outboxify inbox` do that.
  */
 export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transform {
   return async (file, api, options) => {
@@ -31,18 +31,21 @@ export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transfo
       );
       return undefined;
     }
+    const { writeRuntimeAdditions } = await import('./runtime-additions.js');
+    const added = new Map<string, string | null>();
     let text = file.source;
     const refused = new Set<string>();
     // One at a time: the next one starts from the file as it is then.
     for (;;) {
-      const workspace = overlay(disk, new Map([[relative, text]]));
+      const workspace = overlay(disk, new Map([...added, [relative, text]]));
       const config = completeConfig(draft, workspace);
-      const next = await prepareNext(
-        { workspace, config, analysis: analyse(workspace, config) },
-        { codemod: codemod.id, file: relative, refused, options },
-      );
+      const input = { workspace, config, analysis: analyse(workspace, config) };
+      const next = await prepareNext(input, { codemod: codemod.id, file: relative, refused, options });
       if (next === null) return text === file.source ? undefined : text;
-      const other = next.prepared.changes.find((change) => change.file !== relative);
+      const others = next.prepared.changes.filter((change) => change.file !== relative);
+      const isAdded = others.length > 0 && writeRuntimeAdditions(input, relative, others, Boolean(options['dry']));
+      if (isAdded) for (const change of others) added.set(change.file, change.after);
+      const [other] = isAdded ? [] : others;
       const [reason] = next.prepared.reasons;
       const after = next.prepared.changes.find((change) => change.file === relative)?.after;
       if (reason !== undefined) api.report(`${next.name}: ${reason.message} (${reason.code})`);

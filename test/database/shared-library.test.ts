@@ -66,7 +66,7 @@ module.exports = { insert, announce };
 }
 
 async function addOutboxes(root: string): Promise<void> {
-  await runOk(root, ['init']);
+  await runOk(root, ['init', '--no-shared-runtime']);
   // The pool of 'bills' is joined. The other service needs the library to enlist its query.
   await runOk(root, ['migration', 'outbox', '--service', 'orders', '--form', 'explicit', '--write']);
   await runOk(root, ['migration', 'outbox', '--service', 'bills', '--write']);

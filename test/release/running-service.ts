@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import type * as Microservices from '@nestjs/microservices';
@@ -62,8 +63,9 @@ export async function startService(folder: string, databaseUrl: string): Promise
 
   async function relayUntil(assertDone: () => Promise<void>): Promise<void> {
     const { createRelay } = load('./outbox/relay/create-relay');
-    const { RelayMetrics } = load('./outbox/relay/metrics');
-    const { readRelayOptions } = load('./outbox/relay/options');
+    const runtime = existsSync(path.join(folder, 'src/outbox/runtime')) ? './outbox/runtime' : './outbox';
+    const { RelayMetrics } = load(`${runtime}/relay/metrics`);
+    const { readRelayOptions } = load(`${runtime}/relay/options`);
     const providers = new Map<unknown, unknown>([
       [typeorm.DataSource, dataSource],
       ['EVENTS', client],

@@ -166,39 +166,45 @@ describe.skipIf(!database.available)('the project of 0.2.0 after update --write'
   });
 });
 
-describe.skipIf(!database.available)('the project of 0.2.0 after update --join --write', () => {
-  let project: UpdatedProject;
+describe.skipIf(!database.available).each(['--join', '--join --move-runtime --overwrite'])(
+  'the project of 0.2.0 after update %s',
+  (flags) => {
+    let project: UpdatedProject;
 
-  beforeAll(async () => {
-    project = await updateProject(release, '--join');
-  });
+    beforeAll(async () => {
+      project = await updateProject(release, ...flags.split(' '));
+    });
 
-  it('compiles without enlist, passes check, and needs no second update', async () => {
-    expect(project.errors).toEqual([]);
-    for (const file of ['parcels/parcels.service', 'returns/returns.service', 'labels/label-printer'])
-      expect(readText(project.folder, `src/${file}.ts`)).not.toContain('enlist');
-    expect(await runOk(project.folder, ['check'])).toMatchObject({ problems: [] });
-    expect(await runOk(project.folder, ['update', '--write'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
-  });
+    it('compiles without enlist, passes check, and needs no second update', async () => {
+      expect(project.errors).toEqual([]);
+      for (const file of ['parcels/parcels.service', 'returns/returns.service', 'labels/label-printer'])
+        expect(readText(project.folder, `src/${file}.ts`)).not.toContain('enlist');
+      expect(await runOk(project.folder, ['check'])).toMatchObject({ problems: [] });
+      expect(await runOk(project.folder, ['update', '--write'])).toMatchObject({
+        outcome: 'nothing-to-do',
+        reasons: [],
+      });
+    });
 
-  it('commits a write with its event, or neither', async () => {
-    const service = await start(project.folder);
-    await service.pack('new', 'Ada');
-    await query(database.url, "ALTER TABLE outbox ADD CHECK (message_type <> 'parcel.returned') NOT VALID");
-    await expect(acceptReturn(service, 'new')).rejects.toThrow('violates check constraint');
-    const stored = "SELECT p.status FROM parcels p JOIN outbox o ON o.payload->>'parcelId' = p.id WHERE p.id = 'new'";
-    expect(await query(database.url, stored)).toEqual([{ status: 'packed' }]);
-    expect(service.emitted.map(({ pattern }) => pattern)).toEqual(['parcel.packed']);
-  });
+    it('commits a write with its event, or neither', async () => {
+      const service = await start(project.folder);
+      await service.pack('new', 'Ada');
+      await query(database.url, "ALTER TABLE outbox ADD CHECK (message_type <> 'parcel.returned') NOT VALID");
+      await expect(acceptReturn(service, 'new')).rejects.toThrow('violates check constraint');
+      const stored = "SELECT p.status FROM parcels p JOIN outbox o ON o.payload->>'parcelId' = p.id WHERE p.id = 'new'";
+      expect(await query(database.url, stored)).toEqual([{ status: 'packed' }]);
+      expect(service.emitted.map(({ pattern }) => pattern)).toEqual(['parcel.packed']);
+    });
 
-  it('relays the old pending rows, whose copies the inbox drops', async () => {
-    const service = await start(project.folder);
-    const labels = await readLabels();
-    await service.relayUntil(assertNonePending);
-    await service.pack('new', 'Ada');
-    await expect.poll(() => service.emitted.length).toBe(4);
-    const packed = service.emitted.filter(({ pattern }) => pattern === 'parcel.packed');
-    await Promise.all([...packed, ...packed].map(({ data }) => service.onParcelPacked(data)));
-    expect(await readLabels()).toEqual([...labels, 'new']);
-  });
-});
+    it('relays the old pending rows, whose copies the inbox drops', async () => {
+      const service = await start(project.folder);
+      const labels = await readLabels();
+      await service.relayUntil(assertNonePending);
+      await service.pack('new', 'Ada');
+      await expect.poll(() => service.emitted.length).toBe(4);
+      const packed = service.emitted.filter(({ pattern }) => pattern === 'parcel.packed');
+      await Promise.all([...packed, ...packed].map(({ data }) => service.onParcelPacked(data)));
+      expect(await readLabels()).toEqual([...labels, 'new']);
+    });
+  },
+);

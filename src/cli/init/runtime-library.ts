@@ -57,15 +57,15 @@ function inCommonFolders(workspace: Workspace, group: Group, all: readonly Servi
     .map((root) => ({ runtime: joinPath(sourceFolder(workspace, root), FOLDER) }));
 }
 
+export function filesImportedBy(workspace: Workspace, file: string): string[] {
+  const specifiers = workspace.read(file)?.match(/(?<=(?:\bfrom |\bimport[ (]|\brequire\()['"])[^'"]+/g) ?? [];
+  return specifiers.flatMap((specifier) => projectOf(workspace).resolve(specifier, file) ?? []);
+}
+
 function importedLibraries(workspace: Workspace, service: ServiceConfig, all: readonly ServiceConfig[]): string[] {
-  const { resolve } = projectOf(workspace);
   const imported = filesIn(workspace, service.root)
     .filter((file) => /\.[jt]s$/.test(file) && !isOfTests(file))
-    .flatMap((file) =>
-      (workspace.read(file)?.match(/(?<=(?:\bfrom |\brequire\()['"])[^'"]+/g) ?? []).flatMap(
-        (specifier) => resolve(specifier, file) ?? [],
-      ),
-    )
+    .flatMap((file) => filesImportedBy(workspace, file))
     .filter((file) => !isInFolder(file, service.root) && /(?<!\.d)\.[jt]s$/.test(file));
   const libraries = [...new Set(imported)].map((file) => findLibrary(workspace, service, file, all));
   return [...new Set(libraries.flatMap((each) => (typeof each === 'string' ? [] : each.root)))].sort();

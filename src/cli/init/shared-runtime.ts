@@ -1,17 +1,19 @@
+import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { groupBy } from '../../core/group.js';
+import { projectOf } from '../../editing/project.js';
 import { runtimeKind } from '../../templates/runtime-kind.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { generatedFile } from '../../workspace/generated.js';
-import { sharesRuntime } from '../../workspace/layout.js';
+import { sharesRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { packageOf } from '../../workspace/libraries.js';
 import { findManifests } from '../../workspace/manifests.js';
-import { joinPath } from '../../workspace/paths.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { applicationRoots } from '../../workspace/services.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
-import { findRuntimeLibrary, type Group } from './runtime-library.js';
+import { filesImportedBy, findRuntimeLibrary, type Group } from './runtime-library.js';
 import { planRuntimePackage, refuse } from './runtime-package.js';
 
 interface Sharing {
@@ -26,7 +28,7 @@ export function shareRuntimes(
   given: readonly ServiceConfig[],
   wish: string | false | undefined,
 ): Sharing {
-  if (wish === false) return { services: given, changes: [], notes: [] };
+  if (wish === false) return { services: given.map(withoutRuntime), changes: [], notes: [] };
   const hasCode = (service: ServiceConfig): boolean =>
     service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
   const open = given.filter(
@@ -52,7 +54,9 @@ export function shareRuntimes(
     }
     services = services.map((each) => (group.includes(each) ? withPlace(each, place) : each));
     changes.push(...(asked?.changes ?? []));
-    notes.push(`${names} share one run time in '${place.runtime}'. ${adviceOn(place, asked !== null)}`);
+    notes.push(
+      `${names} share one run time in '${place.runtime}', so each needs a process of its own. ${adviceOn(place, asked !== null)}`,
+    );
     if (group.some(hasCode))
       notes.push("To move the code that they have, run 'outboxify update --move-runtime --write'.");
   }
@@ -72,8 +76,13 @@ function canShare(workspace: Workspace, service: ServiceConfig): boolean {
   const manifests = findManifests(workspace);
   const name = manifests.find((each) => each.root === root)?.name ?? '';
   const isLoaded = manifests.some(({ dependencies }) => dependencies.has(name));
+  if (!hasCodeFor(service) || database === null || root === '.' || isLoaded) return false;
+  const mentioning = projectOf(workspace).filesMentioning(path.posix.basename(root));
   return (
-    hasCodeFor(service) && database !== null && root !== '.' && !isLoaded && applicationRoots(workspace).includes(root)
+    applicationRoots(workspace).includes(root) &&
+    !mentioning.some(
+      (file) => !isInFolder(file, root) && filesImportedBy(workspace, file).some((each) => isInFolder(each, root)),
+    )
   );
 }
 

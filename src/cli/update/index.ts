@@ -17,8 +17,11 @@ import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
 import { generatedLibraries } from './libraries.js';
+import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from './plan.js';
 import { chain, withChanges } from '../join.js';
+import { sharesRuntime } from '../../workspace/layout.js';
+import { findOtherKind } from '../../templates/runtime-kind.js';
 
 /** A run time that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
 const REFUSALS = ['runtime-edited', 'not-movable'];
@@ -35,18 +38,27 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const moved = movedRecords(context);
   const plans = [];
   let planned: readonly Change[] = [];
-  for (const { service, generated } of services) {
-    // Two services may join the pool of one library, so each sees what the earlier ones did.
-    const current =
-      options.join === true && planned.length > 0
-        ? { ...context, workspace: withChanges(workspace, planned) }
-        : context;
-    const updated = await planUpdate(context, service, generated, options);
-    const plan = options.join === true ? await withJoin(current, service, updated) : updated;
+  let { config } = context;
+  for (const { service: given, generated } of services) {
+    // Services may share a run time or the pool of a library, so each sees what the earlier ones did.
+    const current = { ...context, config, workspace: planned.length > 0 ? withChanges(workspace, planned) : workspace };
+    const move = options.moveRuntime === true ? await planMove(current, given, generated, options) : null;
+    const service = move?.service ?? given;
+    if (move !== null)
+      config = { ...config, services: config.services.map((each) => (each === given ? service : each)) };
+    const updated = move ?? (await planUpdate(current, service, generated, options));
+    const plan = options.join === true ? await withJoin({ ...current, config }, service, updated) : updated;
     plans.push({ service, ...plan });
     planned = chain(planned, plan.changes);
   }
-  const refusals = plans.flatMap(({ reasons }) => reasons).filter(({ code }) => REFUSALS.includes(code));
+  // Each service that shares a run time reports on its files.
+  const reasons = [...new Map(plans.flatMap((plan) => plan.reasons).map((each) => [each.message, each])).values()];
+  const refusals = [
+    ...reasons.filter(({ code }) => REFUSALS.includes(code)),
+    ...plans.flatMap(({ service, generated }) =>
+      findOtherKind(withChanges(workspace, planned), config.services, { ...service, ...generated.stack }),
+    ),
+  ];
   if (refusals.length > 0) {
     report(context, options, { outcome: 'refused', reasons: refusals, files: [], patch: '' });
     return exitCode.findings;
@@ -62,18 +74,20 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     options.write === true
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
-  const all = await withExemptions(context, chain(planned, records));
+  const all = await withExemptions({ workspace, config }, chain(planned, records));
   const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
   const outcome = {
     ...(await saveChanges(context, options, all, withDeploySteps(updateSummary(), steps))),
     reasons: [
-      ...plans.flatMap(({ reasons }) => reasons),
+      ...reasons,
       ...moved,
       ...steps,
       ...offers.map(({ rule, message, fix }) => ({ code: rule, message: `${message} ${fix}` })),
     ],
   };
   report(context, options, outcome);
+  for (const target of plans.flatMap(({ service }) => findMove(context, service, options) ?? []))
+    context.out.note(offerMove(target));
   return outcome.reasons.some(({ code }) => code === 'conflict') ? exitCode.findings : exitCode.ok;
 }
 
@@ -93,7 +107,10 @@ function chooseServices(
   name: string | undefined,
 ): readonly { readonly service: ServiceConfig; readonly generated: NonNullable<ReturnType<typeof readGenerated>> }[] {
   const all = resolveServices(workspace, config);
-  const found = (name === undefined ? all : [serviceNamed(workspace, all, name)]).flatMap((service) => {
+  const named = name === undefined ? null : serviceNamed(workspace, all, name);
+  // The files of every service on a run time have to fit its version.
+  const sharers = all.filter((each) => each !== named && sharesRuntime(each) && each.runtime === named?.runtime);
+  const found = (named === null ? all : [named, ...sharers]).flatMap((service) => {
     const generated = readGenerated(workspace, service);
     return generated === null ? [] : [{ service, generated }];
   });

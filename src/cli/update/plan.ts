@@ -9,7 +9,7 @@ import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { readCodeFile } from '../../templates/language.js';
 import { publishers, publishersIn, relayTransports } from '../../templates/publishers.js';
-import { tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
@@ -18,6 +18,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { renderAgain } from './render.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
+import { sharersOf } from '../../templates/runtime-kind.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {
@@ -67,11 +68,25 @@ export async function planUpdate(
     { readonly file: string; readonly note: Step['note'] }[],
   ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
+  const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
+    other,
+    record: readGenerated(workspace, other),
+  }));
+  const isNeededByOthers = (file: string): boolean =>
+    sharers.some(
+      ({ other, record }) => record !== null && renderAgain(context, other, record).some((each) => each.file === file),
+    );
+  // Another service may have added a file of a shared run time, or updated it last.
+  const recordedByOthers = (file: string, text: string | null): string | undefined =>
+    sharers
+      .map(({ other, record }) => record?.files.get(path.posix.relative(other.outbox, file)))
+      .find((base) => base !== undefined && text !== null && isAsRecorded(file, base, text));
   for (const file of [...new Set([...rendered.keys(), ...recorded.keys()])].sort()) {
+    if (!rendered.has(file) && isRuntimeFile(service, file) && isNeededByOthers(file)) continue;
     const before = workspace.read(file);
     const states = {
       file,
-      base: recorded.get(file) ?? null,
+      base: recordedByOthers(file, before) ?? recorded.get(file) ?? null,
       yours: before === null ? null : withLf(before),
       theirs: rendered.get(file) ?? null,
     };

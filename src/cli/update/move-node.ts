@@ -1,0 +1,246 @@
+// `update --move-runtime` for a Node service: from the flat layout, or between a run time of its own and a shared one.
+import path from 'node:path';
+import type { ServiceConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { formatChanges, formatNewChanges } from '../../editing/format.js';
+import { isSource, projectOf } from '../../editing/project.js';
+import { isAsRecorded } from '../../editing/same-code.js';
+import { recordText, textAfter, toUndoFile, undoRecords } from '../../rewrite/engine/undo-records.js';
+import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
+import { hasScope } from '../../templates/delivery.js';
+import { entryFile, planEntry, withRouteSection, type Exported } from '../../templates/entry.js';
+import { hasTemplate } from '../../templates/files.js';
+import { joinExports } from '../../templates/join.js';
+import { specifierInLayout, withoutExtension } from '../../templates/layout.js';
+import { sharersOf } from '../../templates/runtime-kind.js';
+import { hasTableCode, tableExports } from '../../templates/table-code.js';
+import type { GeneratedCode } from '../../workspace/generated.js';
+import { isRuntimeFile, nameInLayout, pathInLayout, sharesRuntime } from '../../workspace/layout.js';
+import { canImportOutbox } from '../../workspace/libraries.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
+import type { Change } from '../../workspace/sink.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import type { CommandContext } from '../context.js';
+import { chain, withChanges } from '../join.js';
+import {
+  exportsName,
+  exportsValue,
+  findModuleUses,
+  redirectImports,
+  type ModuleUse,
+  type Redirection,
+} from './move-imports.js';
+import { planUpdate, type UpdatePlan } from './plan.js';
+
+interface Move {
+  /** As it is before the move. */
+  readonly workspace: Workspace;
+  readonly from: ServiceConfig;
+  readonly to: ServiceConfig;
+  /** The files of the run time in their old places. */
+  readonly leaving: readonly string[];
+  /** Collects what the project imports of them. Without names, it imports the file itself. */
+  readonly used: Exported[];
+}
+
+/** The tests of the flat layout become the team's own files. */
+const FLAT_TEST = /(?:^|\/)(?:(?:store|inbox)\.(?:test|spec)|test-database)\.[jt]s$/;
+
+export async function planNodeMove(
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  { from, to, generated }: Pick<Move, 'from' | 'to'> & { readonly generated: GeneratedCode },
+  { overwrite = false }: { readonly overwrite?: boolean },
+): Promise<UpdatePlan> {
+  const keyOf = (file: string): string => path.posix.relative(from.outbox, file);
+  const files = new Map([...generated.files].filter(([name]) => from.runtime !== undefined || !FLAT_TEST.test(name)));
+  const leaving = findLeaving(workspace, from, to, [...files.keys()]);
+  const move: Move = { workspace, from, to: { ...to, ...generated.stack }, leaving, used: [] };
+  const removed = sharersOf(workspace, config.services, from).length > 0 ? [] : leaving;
+  const users = workspace
+    .files()
+    .filter(
+      (file) => isSource(file) && !leaving.includes(file) && (!sharesRuntime(from) || isInFolder(file, from.root)),
+    );
+  const imports = redirectFiles(
+    move,
+    workspace,
+    users.filter((file) => !files.has(keyOf(file))),
+  );
+  const prepared = [
+    ...removed.map((file) => ({ file, before: workspace.read(file), after: null })),
+    ...(await formatChanges(workspace, imports)),
+    ...(await redirectUndoRecords(move, users)),
+    ...(await formatNewChanges(workspace, planNewEntry(move))),
+  ];
+  if (from.runtime !== undefined) for (const file of leaving) files.delete(keyOf(file));
+  const extension = path.posix.extname(entryFile(workspace, from));
+  const kept =
+    from.runtime === undefined
+      ? move.used.map(({ stem }) => stem + extension)
+      : removed.map((file) => nameInLayout(from, file));
+  for (const name of kept) files.set(keyOf(pathInLayout(to, name)), '');
+  const emptied = withChanges(workspace, prepared);
+  const pool = sharedPoolOf(workspace, from);
+  if (pool !== null) assumeSharedPool(emptied, to, pool);
+  const updated = await planUpdate({ workspace: emptied, config }, to, { ...generated, files }, { overwrite });
+  const merged = chain(prepared, updated.changes);
+  // The merge has corrected the template's own imports, and left those that the team added.
+  const changes = chain(
+    merged,
+    redirectFiles(
+      move,
+      withChanges(workspace, merged),
+      users.filter((file) => files.has(keyOf(file))),
+    ),
+  );
+  const edited = removed.filter((file) => {
+    const recorded = generated.files.get(keyOf(file));
+    return recorded === undefined ? !sharesRuntime(from) : !isAsRecorded(file, recorded, workspace.read(file) ?? '');
+  });
+  return {
+    changes,
+    generated: updated.generated,
+    reasons: [
+      ...edited.map((file) => describeEdit(file, overwrite)),
+      ...updated.reasons,
+      ...findLostImports(move, withChanges(workspace, changes), users),
+    ],
+  };
+}
+
+function findLeaving(
+  workspace: Workspace,
+  from: ServiceConfig,
+  to: ServiceConfig,
+  recorded: readonly string[],
+): string[] {
+  const folder = from.runtime ?? from.outbox;
+  const known = recorded.map((name) => joinPath(from.outbox, name));
+  const templates = filesIn(workspace, folder).filter((file) =>
+    hasTemplate(`outbox/${withoutExtension(nameInLayout(from, file))}.ts`),
+  );
+  return [...new Set([...known, ...templates])].filter(
+    (file) =>
+      isInFolder(file, folder) && workspace.read(file) !== null && pathInLayout(to, nameInLayout(from, file)) !== file,
+  );
+}
+
+function redirectFiles(move: Move, current: Workspace, files: readonly string[]): Change[] {
+  return files.flatMap((file) => {
+    const before = current.read(file) ?? '';
+    const after = redirectText(move, file, before);
+    return after === before ? [] : { file, before, after };
+  });
+}
+
+function mayImport({ from: { outbox } }: Move, file: string, text: string): boolean {
+  return isInFolder(file, outbox) || /outbox/i.test(text) || text.includes(path.posix.basename(outbox));
+}
+
+function redirectText(move: Move, file: string, text: string): string {
+  return mayImport(move, file, text) ? redirectImports(file, text, (use) => redirect(move, file, use)) : text;
+}
+
+function redirect(
+  { workspace, from, to, leaving, used }: Move,
+  file: string,
+  { literal, names, plain }: ModuleUse,
+): Redirection | null {
+  const project = projectOf(workspace);
+  const target = project.resolve(literal.text, file);
+  if (target === null || !leaving.includes(target)) return null;
+  const stem = withoutExtension(nameInLayout(from, target));
+  const isNear = canImportOutbox(workspace, from, file);
+  const isEntry =
+    from.runtime === undefined &&
+    plain !== undefined &&
+    isNear &&
+    !isInFolder(file, from.outbox) &&
+    !stem.startsWith('relay/') &&
+    names.every((name) => exportsValue(workspace.read(target) ?? '', name)) &&
+    stem !== 'stored-events';
+  used.push({ stem, names: isEntry ? names : [] });
+  if (isEntry)
+    return {
+      isEntry,
+      specifier: generatedSpecifier(project, literal.getSourceFile(), file, entryFile(workspace, from)),
+    };
+  const name = stem + (/\.[jt]s$/.exec(literal.text)?.[0] ?? '');
+  // Another package reaches the folder in a way of its own.
+  if (!isNear && from.runtime === undefined && !sharesRuntime(to) && literal.text.endsWith(name))
+    return { isEntry, specifier: `${literal.text.slice(0, -name.length)}runtime/${name}` };
+  return { isEntry, specifier: specifierInLayout(to, file, pathInLayout(to, name)) };
+}
+
+/** An undo restores the texts that it has recorded, so those get the new imports too. */
+async function redirectUndoRecords(move: Move, users: readonly string[]): Promise<Change[]> {
+  const { workspace } = move;
+  const redirected = async (file: string, before: string): Promise<string> =>
+    (await formatChanges(workspace, [{ file, before, after: redirectText(move, file, before) }]))[0]?.after ?? before;
+  const changes: Change[] = [];
+  for (const record of undoRecords(workspace)) {
+    const files = [];
+    for (const each of record.files) {
+      const { file, before, patch } = each;
+      const left = before === null ? workspace.read(file) : textAfter(before, patch);
+      const isKnown =
+        left !== null && (before !== null || toUndoFile({ file, before, after: left }).afterHash === each.afterHash);
+      if (!isKnown || !users.includes(file)) files.push(each);
+      else
+        files.push(
+          toUndoFile({ file, before: before && (await redirected(file, before)), after: await redirected(file, left) }),
+        );
+    }
+    if (JSON.stringify(files) !== JSON.stringify(record.files))
+      changes.push({ file: record.path, before: workspace.read(record.path), after: recordText(record, files) });
+  }
+  return changes;
+}
+
+function planNewEntry({ workspace, from, to, leaving, used }: Move): Change[] {
+  if (from.runtime !== undefined) return [];
+  const roles = (['outbox', 'inbox'] as const).filter((role) => hasTableCode(workspace, from, role));
+  const wanted = [
+    ...roles.flatMap((role) => tableExports(to, role, { hasDelivery: hasScope(workspace, from) })),
+    ...joinExports(leaving.map((file) => ({ file, content: '' }))),
+    ...used,
+  ];
+  return planEntry(workspace, to, wanted).map((change) => ({
+    ...change,
+    after: withRouteSection(change.after ?? '', []),
+  }));
+}
+
+function describeEdit(file: string, overwrite: boolean): Reason {
+  if (overwrite) return { code: 'runtime-overwritten', message: `'${file}' has edits, which this move overwrites.` };
+  const message = `'${file}' has been edited, and the move replaces it. Save what you need of the edit, then run 'outboxify update --move-runtime --overwrite --write'.`;
+  return { code: 'runtime-edited', message };
+}
+
+/** A few exports of the relay have other files in the new layout. */
+function findLostImports(move: Move, after: Workspace, users: readonly string[]): Reason[] {
+  const { to } = move;
+  const { resolve } = projectOf(after);
+  const split = ['routes', 'relay/publishers'].map((stem) => joinPath(to.outbox, stem));
+  return users.flatMap((file) => {
+    const text = after.read(file) ?? '';
+    if (!mayImport(move, file, text) || isRuntimeFile(to, file)) return [];
+    return findModuleUses(file, text).flatMap(({ literal, names }) => {
+      const isShared = to.runtimeImport !== undefined && literal.text.startsWith(`${to.runtimeImport}/`);
+      const target = resolve(literal.text, file) ?? joinPath(file, '..', literal.text);
+      if (!isShared && !isRuntimeFile(to, target) && !split.includes(withoutExtension(target))) return [];
+      return names
+        .filter((name) => !exportsName(after.read(target) ?? '', name))
+        .map((name) => {
+          const home = filesIn(after, to.runtime ?? '').find((each) => exportsName(after.read(each) ?? '', name));
+          const fix =
+            home === undefined ? 'Copy it from the old file into your own code.' : `Import it from '${home}'.`;
+          return {
+            code: 'conflict',
+            message: `${file} imports '${name}' from '${literal.text}', which no longer has it. ${fix}`,
+          };
+        });
+    });
+  });
+}
