@@ -36,7 +36,12 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
     ...renderPurgeUnits(service, purgeScript(service)),
-    { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) },
+    service.runtime === undefined
+      ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) }
+      : {
+          file: joinPath(service.runtime, 'relay/README.md'),
+          content: withFileNames(readTemplate('runtime/relay.md'), { language }),
+        },
   ];
 }
 

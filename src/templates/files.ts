@@ -15,16 +15,3 @@ export function hasTemplate(template: string): boolean {
 export function withDatabaseVariable(text: string, { databaseUrlEnv }: Pick<ServiceConfig, 'databaseUrlEnv'>): string {
   return text.replaceAll(/\bDATABASE_URL\b/g, databaseUrlEnv);
 }
-
-/** Files of the relay with those that they import, but for what every relay has. */
-export function withImports(names: readonly string[], shared: ReadonlySet<string>): readonly string[] {
-  // A set goes on over what is added while it is gone through.
-  const files = new Set(names);
-  for (const file of files) {
-    const imported = [...readTemplate(`outbox/relay/${file}`).matchAll(/from '\.\/([\w-]+)\.js'/g)].map(
-      ([, name = '']) => `${name}.ts`,
-    );
-    for (const name of imported) if (!shared.has(name)) files.add(name);
-  }
-  return [...files];
-}

@@ -29,7 +29,11 @@ export function isTypeormTooOld(workspace: Workspace, service: Pick<ServiceConfi
 }
 
 /** Returns a template, or the name of a Nest token, in the words of TypeORM 0.2. */
-export function forOldTypeorm(text: string): string {
+export function forOldTypeorm(template: string): string {
+  const text = template
+    .replaceAll('database.isInitialized', 'database.isConnected')
+    .replace('database.initialize()', 'database.connect()')
+    .replace('await database.destroy()', 'await database.close()');
   if (!text.includes("from 'typeorm'")) return text.replace('getDataSourceToken', 'getConnectionToken');
   return text
     .replaceAll(/\bDataSource\b/g, 'Connection')
@@ -40,7 +44,6 @@ export function forOldTypeorm(text: string): string {
     )
     .replace("'postgres', url, poolSize: 1", "'postgres', url, extra: { max: 1 }")
     .replace('poolSize: 1', 'extra: { connectionLimit: 1 }')
-    .replace('database.initialize()', 'database.connect()')
     .replace('database.destroy()', 'database.close()');
 }
 

@@ -4,7 +4,7 @@ import { ts } from '../core/typescript.js';
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
-import { withOwnColumns } from '../schema/tables.js';
+import { defaultTables, withOwnColumns } from '../schema/tables.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
 import { downlevel, importDriverTypes, importGlobals } from './downlevel.js';
@@ -16,6 +16,7 @@ import { forNode14 } from './node-14.js';
 import { withoutParameterProperties } from './parameter-properties.js';
 import { onlyRouteTypes } from './route-types.js';
 import { tableExports, type TableWishes } from './table-code.js';
+import { sourceOf, splitTemplate } from './split-templates.js';
 import { withTraceContext } from './trace-context.js';
 import { hasScopeFor, variantOf } from './variants.js';
 import { forOldTypeorm } from './old-typeorm.js';
@@ -75,7 +76,7 @@ export function renderOutboxFiles(
       : ['routes.ts', ...tableExports(service, 'outbox', wishes).map(({ stem }) => `${stem}.ts`)];
   const files = placeWithImports({ service, tables, style }, names).map(({ file, content }) => ({
     file,
-    content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
+    content: service.runtime === undefined && file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
   }));
   return [...inLayout(service, inLanguage(files, style)), ...renderRuntimeNotes(service)];
 }
@@ -92,7 +93,7 @@ export function placeWithImports(surroundings: Surroundings, names: readonly str
   const targets = new Set(names);
   for (const target of targets) {
     const placed = placeTemplate(surroundings, {
-      template: `outbox/${variantOf(target, surroundings.service)}`,
+      template: `outbox/${variantOf(sourceOf(target), surroundings.service)}`,
       target,
     });
     files.push(placed);
@@ -118,12 +119,10 @@ const withoutRouteTypes = oncePerText((text) => onlyRouteTypes(text, []));
 
 /** The same as a file of the service, in its language. */
 export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, transports: readonly string[]): NewFile[] {
-  return inLayout(
-    service,
-    inLanguage(
-      [{ file: path.posix.join(service.outbox, 'routes.ts'), content: renderRoutes(style, transports) }],
-      style,
-    ),
+  if (service.runtime !== undefined) return renderWithImports({ service, tables: defaultTables, style }, ['routes.ts']);
+  return inLanguage(
+    [{ file: path.posix.join(service.outbox, 'routes.ts'), content: renderRoutes(style, transports) }],
+    style,
   );
 }
 
@@ -158,9 +157,10 @@ export function placeTemplate(
     template,
     tables,
   ).replaceAll(/'(\.{1,2}\/(?:(?:open-)?database|rows|driver))\.[\w-]+\.js'/g, "'$1.js'");
+  const own = service.runtime === undefined ? text : splitTemplate(target, text);
   return {
     file: path.posix.join(service.outbox, target),
-    content: adapt(withDatabaseVariable(fillTables(withFileNames(text, style), tables), service), style),
+    content: adapt(withDatabaseVariable(fillTables(withFileNames(own, style), tables), service), style),
   };
 }
 

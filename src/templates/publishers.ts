@@ -87,11 +87,6 @@ export function serves(name: RelayTransport, transport: string | null): boolean 
   return publishers[name].transport === transport || publishers[name].alsoServes === transport;
 }
 
-/** The files of these publishers. */
-export function publisherFiles(transports: readonly RelayTransport[]): readonly string[] {
-  return transports.map((transport) => publishers[transport].file);
-}
-
 /** Returns a publisher's entry in a fresh `publishers.ts`: indented, without its comma, on one line or several. */
 export function entryOf(text: string, className: string): string {
   return new RegExp(String.raw`^([ \t]*)new ${className}\((?:.*\)|[^]*?^\1\}?\))(?=,?$)`, 'm').exec(text)?.[0] ?? '';

@@ -6,55 +6,18 @@ import { withBrokerVariables, type BrokerVariables } from './broker-variables.js
 import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes.js';
 import { type CodeStyle } from './code-style.js';
 import { unitName } from './deployment.js';
-import { readTemplate, withImports } from './files.js';
-import { inLanguage } from './javascript/convert.js';
+import { readTemplate } from './files.js';
+import { inLanguage, withFileNames } from './javascript/convert.js';
 import { inLayout } from './layout.js';
-import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
-import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
+import { onlyLeaders, type RelayLeader } from './leaders.js';
+import { onlyPublishers, type RelayTransport } from './publishers.js';
+import { renderParts, type RelayPart } from './relay-parts.js';
+import { sourceOf } from './split-templates.js';
 import { relayDriver, variantOf } from './variants.js';
-import { adapt, placeTemplate, placeWithImports } from './place.js';
+import { adapt, importsOf, placeTemplate, placeWithImports } from './place.js';
 
-const relayFiles = [
-  'back-pressure.ts',
-  'batch.ts',
-  'breaker.ts',
-  'claimed-row.ts',
-  'destinations.ts',
-  'fault.ts',
-  'frontier.ts',
-  'in-order.ts',
-  'leader.ts',
-  'listen.ts',
-  'log.ts',
-  'metrics.ts',
-  'monitoring.ts',
-  'options.ts',
-  'process.ts',
-  'publisher.ts',
-  'relay.ts',
-  'rows.ts',
-  'turns.ts',
-] as const;
-/** Around them: the relay in an application of Nest, with its database and its clients or with its clients alone, or by itself. */
-const frames = {
-  nest: [
-    ['create-relay.ts', 'create-relay.ts'],
-    ['find-database.ts', 'find-database.ts'],
-    ['main.ts', 'main.ts'],
-    ['nest-providers.ts', 'nest-providers.ts'],
-    ['relay.module.ts', 'relay.module.ts'],
-    ['wake-on-commit.ts', 'wake-on-commit.ts'],
-  ],
-  'nest-clients': [
-    ['open-database.ts', 'open-database.ts'],
-    ['nest-providers.ts', 'nest-providers.ts'],
-    ['main.nest-clients.ts', 'main.ts'],
-  ],
-  standalone: [
-    ['open-database.ts', 'open-database.ts'],
-    ['main.standalone.ts', 'main.ts'],
-  ],
-} as const;
+/** A relay runs in a Nest application with its database and clients, with its clients alone, or by itself. */
+type Frame = 'nest' | 'nest-clients' | 'standalone';
 
 /** What the relay's files need to know besides the service. */
 export interface RelayPlan {
@@ -63,6 +26,7 @@ export interface RelayPlan {
   readonly transports: readonly RelayTransport[];
   /** Servers by which relays can agree on who leads. */
   readonly leaders?: readonly RelayLeader[];
+  readonly parts?: readonly RelayPart[];
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
   /** Whether the table has the column `delivery`; missing: it may not. */
@@ -73,66 +37,69 @@ export interface RelayPlan {
 }
 
 /** Only TypeORM's connection can be taken from a Nest application; for any other ORM the relay opens its own. */
-export function relayFrame({ orm }: Pick<ServiceConfig, 'orm'>, appModule: AppModule | null): keyof typeof frames {
+export function relayFrame({ orm }: Pick<ServiceConfig, 'orm'>, appModule: AppModule | null): Frame {
   if (appModule === null) return 'standalone';
   return orm === 'typeorm' ? 'nest' : 'nest-clients';
 }
 
-/** The relay, in the `relay` directory of the outbox. */
+/** Returns the relay's entry and all of the relay that it imports. */
 export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, plan: RelayPlan): NewFile[] {
-  const { style, transports, leaders: led = [], hasDelivery = false, routeFiles = [] } = plan;
-  const frame = relayFrame(service, plan.appModule);
-  const driver = frame !== 'nest' ? relayDriver(service) : null;
-  const stack = driver === null ? service : { ...service, orm: driver };
-  const place = (name: string, target = name): NewFile =>
-    placeTemplate(
-      { service, tables, style, hasDelivery },
-      { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` },
-    );
-  const template = place('publishers.ts');
-  const createPublishers = {
-    ...template,
-    content: withBrokerVariables(onlyPublishers(template.content, transports), plan.variables ?? {}),
-  };
-  const hasSettings = frame !== 'nest' || settingsIn(createPublishers.content).length > 0;
-  const shared = new Set<string>(relayFiles);
-  const files = [
-    ...[...relayFiles, ...(tables.traceparent === true ? ['traced-route.ts'] : [])].map((name) => place(name)),
-    ...frames[frame].map(([name, target]) => place(name, target)),
-    ...withImports([...publisherFiles(transports), ...led.map((name) => leaders[name].file)], shared).map((name) =>
-      place(name),
-    ),
-    createPublishers,
-    // An outbox without the code of withOutbox does not have this file yet.
-    ...placeWithImports({ service, tables, style }, ['delivery.ts']),
-    {
-      file: path.posix.join(service.outbox, `${whitelistName}.ts`),
-      content: adapt(withRouteFiles(readTemplate(`outbox/${whitelistName}.ts`), service, routeFiles), style),
-    },
-    ...(hasSettings ? [place('setting.ts')] : []),
-    ...(driver === null
-      ? []
-      : [
-          placeTemplate(
-            { service, tables, style },
-            { template: `outbox/${variantOf('database.ts', stack)}`, target: 'relay/database.ts' },
-          ),
-        ]),
-  ];
-  const { appModule } = plan;
-  const placed = (driver === null ? files : files.map(withOwnDatabase)).map((file) =>
-    file.file.endsWith('/relay/leader.ts') ? withLeaders(file, led, service) : file,
-  );
-  const complete = placed
-    .map((file) =>
-      file.file.endsWith('/relay/main.ts') && appModule !== null ? withAppModule(file, appModule, style) : file,
-    )
-    .sort((a, b) => (a.file < b.file ? -1 : 1));
-  return inLayout(service, inLanguage(complete, style));
+  const { style, appModule, parts = [] } = plan;
+  const hasModule =
+    relayFrame(service, appModule) === 'nest' && (service.runtime === undefined || parts.includes('module'));
+  // An outbox without the code of withOutbox has no delivery.ts yet.
+  const files = placeWithImports({ service, tables, style }, [
+    'delivery.ts',
+    ...(service.runtime === undefined ? [] : ['route-types.ts']),
+  ]);
+  const targets = new Set(['relay/main.ts', ...(hasModule ? ['relay/relay.module.ts'] : [])]);
+  // The team's own lines in publishers.ts may read a setting.
+  if (service.runtime !== undefined) targets.add('relay/setting.ts');
+  // The loop also visits the names that it adds.
+  for (const target of targets) {
+    const placed = placeRelayFile({ service, tables }, plan, target);
+    const file = relayDriver(service) === null ? placed : withOwnDatabase(placed);
+    for (const name of importsOf(target, file.content)) if (name.startsWith('relay/')) targets.add(name);
+    files.push(target === 'relay/main.ts' && appModule !== null ? withAppModule(file, appModule, style) : file);
+  }
+  files.sort((a, b) => (a.file < b.file ? -1 : 1));
+  return inLayout(service, inLanguage(files, style));
 }
 
-function withLeaders({ file, content }: NewFile, chosen: readonly RelayLeader[], { name }: ServiceConfig): NewFile {
-  return { file, content: onlyLeaders(content, chosen).replaceAll('example-service', unitName(name)) };
+function placeRelayFile(
+  { service, tables }: { readonly service: ServiceConfig; readonly tables: TablesConfig },
+  plan: RelayPlan,
+  target: string,
+): NewFile {
+  const { style, leaders = [], parts = [], hasDelivery = false, routeFiles = [] } = plan;
+  const template = templateOf(service, relayFrame(service, plan.appModule), target);
+  const { file, content } = placeTemplate({ service, tables, style, hasDelivery }, { template, target });
+  switch (target) {
+    case 'relay/publishers.ts':
+      return { file, content: withBrokerVariables(onlyPublishers(content, plan.transports), plan.variables ?? {}) };
+    case `${whitelistName}.ts`:
+      return {
+        file,
+        content: adapt(withRouteFiles(withFileNames(readTemplate(template), style), service, routeFiles), style),
+      };
+    case 'relay/parts.ts':
+      return { file, content: adapt(renderParts(service, { parts, leaders }), style) };
+    case 'relay/leader.ts':
+      return { file, content: onlyLeaders(content, leaders).replaceAll('example-service', unitName(service.name)) };
+    default:
+      return { file, content };
+  }
+}
+
+function templateOf(service: ServiceConfig, frame: Frame, target: string): string {
+  const name = variantOf(path.posix.basename(sourceOf(target)), {
+    ...service,
+    orm: relayDriver(service) ?? service.orm,
+  });
+  if (target === 'relay/database.ts') return `outbox/${name}`;
+  if (target !== 'relay/main.ts') return `outbox/relay/${name}`;
+  if (service.runtime !== undefined) return `outbox/relay/entry.${frame}.ts`;
+  return frame === 'nest' ? 'outbox/relay/main.ts' : `outbox/relay/main.${frame}.ts`;
 }
 
 /** The file, for a relay that has a `database.ts` beside it, and not that of store and inbox. */

@@ -188,6 +188,7 @@ describe('a command line and the options it becomes', () => {
     ['inbox Mail.onPlaced --undo', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', undo: true }],
     ['relay --service orders --write', 'relay', { ...usual, service: 'orders', write: true }],
     ['relay --transport kafkajs sqs', 'relay', { ...usual, transport: ['kafkajs', 'sqs'] }],
+    ['relay --deploy systemd --with a,b c', 'relay', { ...usual, deploy: 'systemd', with: ['a', 'b', 'c'] }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
     [
       'relay --module src/app.module.ts#AppModule --force tested',

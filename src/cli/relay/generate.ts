@@ -4,7 +4,7 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../editing/format.js';
-import { isSameCode } from '../../editing/same-code.js';
+import { isAsRecorded, isSameCode } from '../../editing/same-code.js';
 import { findAppModule, type AppModule } from '../../templates/app-module.js';
 import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
@@ -13,14 +13,15 @@ import { linesOfConnections } from '../../templates/connections.js';
 import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
 import { readTemplate } from '../../templates/files.js';
-import { inLanguage, withFileNames } from '../../templates/javascript/convert.js';
-import { codeFile, outboxLanguage, readCodeFile } from '../../templates/language.js';
-import { chooseLeaders, leaders, leadersIn, type LeaderServer } from '../../templates/leaders.js';
+import { withFileNames } from '../../templates/javascript/convert.js';
+import { codeFile, extensionOf, outboxLanguage, readCodeFile } from '../../templates/language.js';
+import { chooseLeaders, leaders, type LeaderServer } from '../../templates/leaders.js';
 import { linesOfPublishers, withLines, withPublishers } from '../../templates/own-publishers.js';
-import { adapt, placeWithImports, renderRoutesFile } from '../../templates/place.js';
+import { adapt, renderRoutesFile, renderWithImports } from '../../templates/place.js';
 import { relayFrame, renderRelayFiles } from '../../templates/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
 import { isBundled, relayEntry } from '../../templates/relay-entry.js';
+import { findParts, relayParts } from '../../templates/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../../templates/relay-units.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
 import { renderPresentBuses } from '../../templates/support-files.js';
@@ -32,7 +33,7 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { recordFiles } from '../update/record.js';
-import { assertParts } from './parts.js';
+import { assertParts, possibleParts } from './parts.js';
 import { chooseTransports, findPeers } from './transports.js';
 
 /** What a relay is to be made for. */
@@ -92,11 +93,15 @@ export async function generateRelay(
       findAppModule(workspace, service) !== null,
   });
   const style = codeStyleOf(workspace, service);
-  const leading = chooseLeaders(leadersIn(readCodeFile(workspace, service, 'relay/leader') ?? ''), leader, packages);
+  const present = findParts(
+    (name) => readCodeFile(workspace, service, name) ?? known?.files.get(name + extensionOf(style.language)),
+  );
+  const leading = chooseLeaders(present.leaders, leader, packages);
   const plan = {
     style,
     transports,
     leaders: leading,
+    parts: relayParts.filter((part) => present.parts.includes(part) || wishes.with?.includes(part)),
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
     hasDelivery: hasScope(workspace, service),
     variables: findBrokerVariables(
@@ -107,7 +112,7 @@ export async function generateRelay(
     routeFiles: readRouteFiles(workspace, service),
   };
 
-  assertParts(service, wishes.with, ['monitoring']);
+  assertParts(service, wishes.with, possibleParts(service, plan.appModule));
   const rendered = [
     ...renderRelayFiles(service, tables, plan),
     ...withChosenUnits(workspace, service, renderDeploymentFiles(workspace, service), wishes),
@@ -118,7 +123,7 @@ export async function generateRelay(
   const withConnections = (text: string | null): string | null =>
     text === null ? null : withLines(text, linesOfConnections(text, plan, fresh));
   const first = withConnections(fresh) ?? fresh;
-  const setting = inLanguage(placeWithImports({ service, tables, style }, ['relay/setting.ts']), style);
+  const setting = renderWithImports({ service, tables, style }, ['relay/setting.ts']);
   const connected =
     first === fresh ? [] : await formatNewFiles(workspace, [{ file: publishersFile, content: first }, ...setting]);
   const contents = new Map([...formatted, ...connected].map(({ file, content }) => [file, content]));
@@ -212,7 +217,7 @@ export async function generateRelay(
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */
 function isToReplace({ file, before, after }: Change, written: string | undefined): boolean {
   if (before === null || isSameCode(file, before, after ?? '')) return false;
-  return isWhitelist(file) || (written !== undefined && isSameCode(file, before, written));
+  return isWhitelist(file) || (written !== undefined && isAsRecorded(file, written, before));
 }
 
 function stepsFor({

@@ -9,7 +9,7 @@ import { connectorReasons } from '../../plan/connector.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
-import { isSameCode } from '../../editing/same-code.js';
+import { isAsRecorded } from '../../editing/same-code.js';
 import { readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
 import { findOldSettings } from '../../templates/compiler-settings.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
@@ -66,7 +66,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     passed: options.force ? reasons : [],
     warnings: findWarnings(context, service, result),
     steps: generated?.steps ?? [],
-    hasModule: generated?.generated.module != null && service.orm === 'typeorm',
+    hasModule: generated?.generated.files.has('relay/relay.module.ts') === true,
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
@@ -179,7 +179,7 @@ async function apply(
   const different = files.filter(
     ({ file, before, after }) =>
       before !== null &&
-      !isSameCode(file, generated.files.get(path.posix.relative(service.outbox, file)) ?? '', after ?? ''),
+      !isAsRecorded(file, generated.files.get(path.posix.relative(service.outbox, file)) ?? '', after ?? ''),
   );
   if (different.length > 0) {
     return refused(

@@ -1,5 +1,18 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
+import type { AppModule } from '../../templates/app-module.js';
+import { relayFrame } from '../../templates/relay-files.js';
+import { relayParts } from '../../templates/relay-parts.js';
+
+/** Returns what `--with` takes for a Node service. */
+export function possibleParts(service: ServiceConfig, appModule: AppModule | null): readonly string[] {
+  const isMysql = service.database === 'mysql' || service.database === 'mariadb';
+  const impossible = [
+    ...(isMysql ? ['wake-up'] : []),
+    ...(relayFrame(service, appModule) === 'nest' ? [] : ['module']),
+  ];
+  return [...relayParts.filter((part) => !impossible.includes(part)), 'monitoring'];
+}
 
 /** Throws if `--with` names a part that the service's relay cannot have. */
 export function assertParts(

@@ -9,7 +9,7 @@ import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
 import { renderJoinFiles } from '../../templates/join.js';
 import { extensionOf } from '../../templates/language.js';
-import { leadersIn } from '../../templates/leaders.js';
+import { findParts } from '../../templates/relay-parts.js';
 import { renderPresentLibrary } from '../../templates/library.js';
 import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../../templates/place.js';
 import { renderRelayFiles } from '../../templates/relay-files.js';
@@ -54,7 +54,7 @@ export function renderAgain(
   const relay = {
     style,
     transports: publishersIn(textOf(`relay/publishers${extension}`)),
-    leaders: leadersIn(textOf(`relay/leader${extension}`)),
+    ...findParts((stem) => files.get(`${stem}${extension}`)),
     appModule: module === null ? null : { file, name },
     hasDelivery,
     variables: has('relay/publishers')

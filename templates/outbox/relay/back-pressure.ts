@@ -19,3 +19,5 @@ export function assertLowPriorityTypes({ lowPriorityTypes = [] }: RelayOptions, 
       `The outbox relay does not start. OUTBOX_LOW_PRIORITY_TYPES has '${unknown}', which has no route. Give message types, separated by commas.`,
     );
 }
+
+export const lowPriority = { isDropped, assertTypes: assertLowPriorityTypes };

@@ -2,5 +2,5 @@
 
 import type { CapturedRoute } from '../delivery.js';
 
-/** The routes whose rows carry their own delivery. */
+/** The relay publishes the events of these routes, and those of routes.ts. */
 export const capturedRoutes: readonly CapturedRoute[] = [];

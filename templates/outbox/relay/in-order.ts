@@ -80,3 +80,5 @@ export async function publishInOrder(
     heldBack: waiting.length,
   };
 }
+
+export const ordering = { claim: claimInOrder, headsOf, publish: publishInOrder };

@@ -1,6 +1,7 @@
-import { collectionOf, inTransaction } from '../database.mongodb.js';
+import { collectionOf, inTransaction, type Database } from '../database.mongodb.js';
 import { jsonLog } from './log.js';
 import { openDatabase } from './open-database.mongodb.js';
+import type { OpenDatabase } from './process.js';
 import { reasonOf } from './publisher.js';
 
 const outbox = 'outbox';
@@ -10,12 +11,16 @@ const retryMs = 5_000;
  * Calls `wake` when a service stores something, as the change stream of the collection tells. It is a hint: the relay looks by
  * itself, too, also while this connection is lost. Answers how to end it.
  */
-export function listen(url: string, wake: () => void): () => Promise<void> {
+export function watchOutbox(
+  open: (url: string) => Promise<OpenDatabase<Database>>,
+  url: string,
+  wake: () => void,
+): () => Promise<void> {
   let close = (): Promise<void> => Promise.resolve();
   let retry: NodeJS.Timeout | undefined;
   let isEnded = false;
   const follow = async (): Promise<void> => {
-    const opened = await openDatabase(url);
+    const opened = await open(url);
     close = () => opened.close();
     await inTransaction(opened.database, async (session) => {
       const changes = collectionOf(session, outbox).watch(
@@ -39,4 +44,8 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
     if (retry !== undefined) clearTimeout(retry);
     await close().catch(() => undefined);
   };
+}
+
+export function listen(url: string, wake: () => void): () => Promise<void> {
+  return watchOutbox(openDatabase, url, wake);
 }

@@ -1,4 +1,4 @@
-import { leaders } from './leader.js';
+import { partsOf, type OptionalParts } from './optional-parts.js';
 
 /** Settings of the relay. Each comes from an environment variable; only the cut-over has no default. */
 export interface RelayOptions {
@@ -29,7 +29,7 @@ export interface RelayOptions {
   /**
    * `OUTBOX_LEADER`: with `on`, one relay works and the others stand by, so that messages go out in the order in which they
    * were stored while none of them fails. One that dies is replaced when the time that a publish may take is over. They agree
-   * by a row of the outbox; not for one that is partitioned. With a name that `leader.ts` has, they agree on a server.
+   * by a row of the outbox; not for one that is partitioned. With `redis` or `etcd`, they agree on a server.
    */
   readonly leader: string;
   /** `OUTBOX_LEADER_URL`: the address of that server. */
@@ -62,10 +62,15 @@ export interface RelayOptions {
   readonly lowPriorityLagMs?: number;
   /** `OUTBOX_LOW_PRIORITY_RATE`: the share of them that is still published, from 0 to 1. */
   readonly lowPriorityRate?: number;
+  /** The optional parts that the relay's entry passes in. */
+  readonly parts?: OptionalParts | undefined;
 }
 
 /** Reads the settings; throws with every fault there is. */
-export function readRelayOptions(env: Readonly<Record<string, string | undefined>> = process.env): RelayOptions {
+export function readRelayOptions(
+  env: Readonly<Record<string, string | undefined>> = process.env,
+  parts?: OptionalParts,
+): RelayOptions {
   const faults: string[] = [];
   const number = (name: string, fallback: number, least = 1): number => {
     const text = env[name];
@@ -82,11 +87,9 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
     return known ?? words[0];
   };
   const listenUrl = env['OUTBOX_LISTEN_URL'] ?? '';
-  const leader = word('OUTBOX_LEADER', ['off', 'on', ...new Set(leaders.map(([name]) => name))]);
+  const leader = word('OUTBOX_LEADER', ['off', ...new Set(['on', 'redis', 'etcd', ...leaderNames({ parts })])]);
   const leaderUrl = env['OUTBOX_LEADER_URL'] ?? '';
-  if (/^(?:redis|etcd)$/.test(env['OUTBOX_LEADER'] ?? '') && leader === 'off')
-    faults.push(`'outboxify relay --leader ${env['OUTBOX_LEADER'] ?? ''} --write' adds what it needs.`);
-  if (leaderUrl === '' && leaders.some(([name]) => name === leader))
+  if (leaderUrl === '' && leader !== 'off' && leader !== 'on')
     faults.push(`OUTBOX_LEADER_URL is not set; OUTBOX_LEADER=${leader} needs the address of the server.`);
   const options: RelayOptions = {
     cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'], faults),
@@ -113,9 +116,30 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
       .filter((type) => type !== ''),
     lowPriorityLagMs: number('OUTBOX_LOW_PRIORITY_LAG_MS', 60_000),
     lowPriorityRate: readRate(env['OUTBOX_LOW_PRIORITY_RATE'] || '0.1', faults),
+    parts,
   };
+  faults.push(...findMissingParts(options));
   if (faults.length > 0) throw new Error(`The outbox relay does not start. ${faults.join(' ')}`);
   return options;
+}
+
+function leaderNames(options: Pick<RelayOptions, 'parts'>): string[] {
+  return (partsOf(options).leaders ?? []).map(([name]) => name);
+}
+
+function findMissingParts(options: RelayOptions): string[] {
+  const { ordering, listen, lowPriority } = partsOf(options);
+  const { order, leader, listenUrl, lowPriorityTypes = [] } = options;
+  const leaderFlag = leader === 'on' ? '--with leader' : `--leader ${leader}`;
+  const needs: [isMissing: boolean, setting: string, flag: string][] = [
+    [order !== 'none' && !ordering, 'OUTBOX_ORDER', '--with ordering'],
+    [leader !== 'off' && !leaderNames(options).includes(leader), 'OUTBOX_LEADER', leaderFlag],
+    [listenUrl !== '' && !listen, 'OUTBOX_LISTEN_URL', '--with wake-up'],
+    [lowPriorityTypes.length > 0 && !lowPriority, 'OUTBOX_LOW_PRIORITY_TYPES', '--with low-priority'],
+  ];
+  return needs
+    .filter(([isMissing]) => isMissing)
+    .map(([, name, flag]) => `${name} asks for a missing part: 'outboxify relay ${flag} --write' adds what it needs.`);
 }
 
 function readRate(text: string, faults: string[]): number {

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { explain } from './fault.js';
-import { listen } from './listen.js';
 import { jsonLog, logConsole, type LogFields } from './log.js';
 import type { RelayMetrics } from './metrics.js';
 import { serveMonitoring } from './monitoring.js';
+import { partsOf } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
 import { reasonOf, type Publisher } from './publisher.js';
 import type { Relay } from './relay.js';
@@ -54,7 +54,8 @@ async function run(
       );
     });
   }
-  const endListening = options.listenUrl === '' ? null : listen(options.listenUrl, () => relay.wake());
+  const endListening =
+    options.listenUrl === '' ? null : partsOf(options).listen?.(options.listenUrl, () => relay.wake());
   const stop = (): void => {
     setTimeout(() => {
       jsonLog('error', 'stop-timeout', { milliseconds: options.stopTimeoutMs });

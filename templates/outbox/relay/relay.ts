@@ -1,13 +1,13 @@
 import { inTransaction, type Database } from '../database.js';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
-import { assertLowPriorityTypes } from './back-pressure.js';
 import { Breaker, toTypeKey } from './breaker.js';
 import type { Unrouted } from './claimed-row.js';
 import { brokersOf, findDestinations, type Destination } from './destinations.js';
 import { explain } from './fault.js';
 import type { Log } from './log.js';
 import type { RelayMetrics } from './metrics.js';
+import { partsOf } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
 import { reasonOf, type Publisher } from './publisher.js';
 import { findUnrouted, sampleRows } from './rows.js';
@@ -54,7 +54,7 @@ export class Relay {
   /** Throws when a route can't be served. */
   constructor(private readonly parts: RelayParts) {
     this.destinations = findDestinations(parts.routes, parts.publishers, parts.capturedRoutes);
-    assertLowPriorityTypes(parts.options, [...this.destinations.keys()]);
+    partsOf(parts.options).lowPriority?.assertTypes(parts.options, [...this.destinations.keys()]);
     this.breaker = new Breaker(parts.options.brokerWaitMs, parts.options.brokerWaitMaxMs);
     this.turns = new Turns(parts.database, parts.options, {
       destinations: this.destinations,

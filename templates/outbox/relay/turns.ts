@@ -1,23 +1,10 @@
-import { randomUUID } from 'node:crypto';
 import { inTransaction, type Database, type Transaction } from '../database.js';
-import { isDropped } from './back-pressure.js';
 import { publishBatch, type BatchParts, type BatchResult } from './batch.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from './claimed-row.js';
 import { Frontier } from './frontier.js';
-import { claimInOrder, headsOf, publishInOrder, type HeldUp } from './in-order.js';
-import { leaders, leadId, type Leader } from './leader.js';
+import { partsOf, type Leading, type OptionalParts } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
-import {
-  canLock,
-  claimRows,
-  holdAtMost,
-  isAnyDue,
-  leaseRows,
-  markRowsSent,
-  markRowsUnsent,
-  prepareLeadership,
-  takeLead,
-} from './rows.js';
+import { canLock, claimRows, holdAtMost, isAnyDue, leaseRows, markRowsSent, markRowsUnsent } from './rows.js';
 
 const longestRetryMs = 900_000;
 /** A batch has so many characters at most: all of it has to be confirmed in time. */
@@ -44,19 +31,16 @@ export class Turns {
   private batchesInDoubt = 10;
   /** Every other batch leaves out what was tried before, so that it does not keep new messages waiting. */
   private isFirstTry = false;
-  private hasLed = false;
   private wasEmpty = false;
   /** Messages that the broker refused, and this relay outlived. */
   private readonly refused = new Set<string>();
   /** How many of them go together: twice as many each time, while all get through. */
   private together = 1;
-  /** By which the relays tell who leads; null until there is a lead to take. */
-  private name: string | null = null;
-  /** Where they agree on a server, and not by a row. */
-  private readonly leader: Leader | null;
+  private readonly parts: OptionalParts;
+  private readonly leader: Leading | null;
   /** Halved when a broker does not confirm a batch in time, as all that was not confirmed is sent again; then it grows slowly. */
   private batchSize: number;
-  private readonly heldUp: HeldUp = new Map();
+  private readonly heldUp = new Map<string, number>();
   private readonly types: readonly string[];
   private readonly frontier: Frontier;
   private readonly lockMs: number;
@@ -72,8 +56,9 @@ export class Turns {
     this.frontier = new Frontier(options.cutOverAt);
     this.lockMs = 4 * options.publishTimeoutMs + 5_000; // a broker in doubt is tried up to three times
     this.leaseMs = options.publishTimeoutMs + 1_000; // when that is too short, another relay publishes copies
-    const [, createLeader] = leaders.find(([name]) => name === options.leader) ?? [];
-    this.leader = createLeader?.(options.leaderUrl, { leaseMs: this.leaseMs, batchMs: this.lockMs }) ?? null;
+    this.parts = partsOf(options);
+    const [, createLeader] = this.parts.leaders?.find(([name]) => name === options.leader) ?? [];
+    this.leader = createLeader?.(options.leaderUrl, { leaseMs: this.leaseMs, batchMs: this.lockMs }, database) ?? null;
   }
 
   /** Publishes the next batch; null when there is none. */
@@ -82,10 +67,6 @@ export class Turns {
     if (this.wasEmpty && !(await isAnyDue(this.database, this.frontier.from, this.types))) {
       this.frontier.end([], false);
       return null;
-    }
-    if (this.options.leader === 'on' && this.name === null) {
-      await inTransaction(this.database, (transaction) => prepareLeadership(transaction, leadId));
-      this.name = randomUUID();
     }
     if (this.leader !== null && !(await this.leader.isMine())) return null;
     const taken = await inTransaction(this.database, (transaction) =>
@@ -107,14 +88,6 @@ export class Turns {
   /** Lets another relay lead at once. */
   async end(): Promise<void> {
     await this.leader?.end();
-    const { name } = this;
-    if (name === null) return;
-    // On MySQL a relay that stands by locks the row for a moment whenever it asks, and a locked row is skipped.
-    for (let retries = this.hasLed ? 10 : 0; ; retries--) {
-      const isReleased = await inTransaction(this.database, (transaction) => takeLead(transaction, name, 0, leadId));
-      if (isReleased || retries === 0) return;
-      await new Promise((resolve) => setTimeout(resolve, 25));
-    }
   }
 
   /** Publishes what it locks, or leases it. */
@@ -123,19 +96,19 @@ export class Turns {
     exceptTypes: readonly string[],
   ): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
     const { cutOverAt, hold, order, afterFailed } = this.options;
-    const { isFirstTry, batchSize, name, leader } = this;
-    if (name !== null && !(await takeLead(transaction, name, this.leaseMs, leadId))) return null;
-    this.hasLed = true;
+    const { isFirstTry, batchSize, leader } = this;
+    const { ordering } = this.parts;
+    if ((await leader?.takeIn?.(transaction)) === false) return null;
     const limits = { batchSize, types: this.types, exceptTypes, isFirstTry };
     const claimed =
-      order === 'none'
+      order === 'none' || ordering === undefined
         ? await claimRows(transaction, { ...limits, from: this.frontier.from })
-        : await claimInOrder(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
+        : await ordering.claim(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
     const rows = fitting(claimed);
     if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
     this.frontier.end(rows, rows.length >= this.batchSize);
     const refused = this.refusedIn(rows);
-    const doubtful = refused === null ? findTriedBefore(rows) : null;
+    const doubtful = refused === null ? findTriedBefore(this.headsOf(rows)) : null;
     this.isFirstTry = refused !== null || doubtful !== null;
     if (rows.length === 0) return isFirstTry ? nothing : null;
     if (leader !== null && !(await leader.isMine())) return null; // it stood still while it took the rows
@@ -155,7 +128,8 @@ export class Turns {
   }
 
   private async publish(claimed: readonly ClaimedRow[]): Promise<BatchResult> {
-    const dropped = new Set(claimed.filter((row) => isDropped(row, this.options)));
+    const { ordering, lowPriority } = this.parts;
+    const dropped = new Set(claimed.filter((row) => lowPriority?.isDropped(row, this.options)));
     const rows: readonly ClaimedRow[] = claimed.filter((row) => !dropped.has(row));
     const worn = rows.find(({ attempts }) => attempts >= this.options.maxAttempts);
     if (worn !== undefined) {
@@ -163,9 +137,10 @@ export class Turns {
       return { ...nothing, faulty: [{ row: { ...worn, attempts: worn.attempts - 1 }, reason }] };
     }
     const batch = { ...this.batch, trustsRetries: rows.length > 2 && rows.every(({ id }) => this.refused.has(id)) };
-    const result = areInOrder(rows)
-      ? await publishInOrder(rows, (heads) => publishBatch(heads, batch), batch.timeoutMs)
-      : await publishBatch(rows, batch);
+    const result =
+      ordering !== undefined && areInOrder(rows)
+        ? await ordering.publish(rows, (heads) => publishBatch(heads, batch), batch.timeoutMs)
+        : await publishBatch(rows, batch);
     this.remember(result);
     if (result.down.length > 0) this.batchSize = Math.ceil(this.batchSize / 2);
     else if (result.heldBack === 0) this.batchSize = Math.min(Math.ceil(this.batchSize * 1.1), this.options.batchSize);
@@ -182,9 +157,13 @@ export class Turns {
 
   /** Refused messages that go together; null: none do. */
   private refusedIn(rows: readonly ClaimedRow[]): readonly ClaimedRow[] | null {
-    const found =
-      this.together === 1 ? [] : (areInOrder(rows) ? headsOf(rows) : rows).filter(({ id }) => this.refused.has(id));
+    const found = this.together === 1 ? [] : this.headsOf(rows).filter(({ id }) => this.refused.has(id));
     return found.length > 2 ? found.slice(0, Math.max(3, this.together)) : null;
+  }
+
+  /** Returns the rows that wait for no other one. */
+  private headsOf(rows: readonly ClaimedRow[]): readonly ClaimedRow[] {
+    return this.parts.ordering !== undefined && areInOrder(rows) ? this.parts.ordering.headsOf(rows) : rows;
   }
 
   /** Answers how many rows had another owner by then. */
@@ -256,8 +235,7 @@ type Doubtful = readonly [ClaimedRow, ...ClaimedRow[]];
  * A message that was tried before, with another one that can tell whether the broker is at fault. The one with the fewest
  * attempts comes first: those that were just there when a relay ended are out of the way before the one that ended it.
  */
-function findTriedBefore(rows: readonly ClaimedRow[]): Doubtful | null {
-  const candidates = areInOrder(rows) ? headsOf(rows) : rows;
+function findTriedBefore(candidates: readonly ClaimedRow[]): Doubtful | null {
   const [first] = candidates.filter(({ attempts }) => attempts > 0).sort((one, other) => one.attempts - other.attempts);
   if (first === undefined) return null;
   const others = candidates.filter((row) => row !== first);

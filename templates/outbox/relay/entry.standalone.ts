@@ -1,0 +1,9 @@
+import { routes } from '../routes.js';
+import { capturedRoutes } from './captured-routes.js';
+import { openDatabase } from './open-database.js';
+import { parts } from './parts.js';
+import { createPublishers } from './publishers.js';
+import { runRelay } from './run-standalone.js';
+
+// The relay: a process beside the service that publishes the stored events. It needs OUTBOX_CUT_OVER_AT.
+runRelay({ databaseVariable: 'DATABASE_URL', openDatabase, routes, capturedRoutes, createPublishers, parts });
