@@ -26,6 +26,8 @@ export interface RelayPlan {
   readonly transports: readonly RelayTransport[];
   /** Servers by which relays can agree on who leads. */
   readonly leaders?: readonly RelayLeader[];
+  /** Whether the run time has the check of the outbox, to which the relay adds its own. */
+  readonly hasCheck?: boolean;
   readonly parts?: readonly RelayPart[];
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
@@ -55,6 +57,7 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   const targets = new Set(['relay/main.ts', ...(hasModule ? ['relay/relay.module.ts'] : [])]);
   // The team's own lines in publishers.ts may read a setting.
   if (service.runtime !== undefined) targets.add('relay/setting.ts');
+  if (plan.hasCheck === true) targets.add('relay/check.ts');
   // The loop also visits the names that it adds.
   for (const target of targets) {
     const placed = placeRelayFile({ service, tables }, plan, target);

@@ -34,6 +34,7 @@ ${text.slice(text.indexOf('export const routes'))}`,
   'relay/leader.ts': (text) => without(text, 'leadId', 'leaders'),
   'relay/listen.ts': (text) => (text.includes('watchOutbox') ? without(text, 'listen') : text),
   'relay/optional-parts.ts': (text) => without(text.replace('?? allParts', '?? {}')),
+  'relay/check.ts': (text) => text.replace('./open-database', './check-database'),
   'relay/fault.ts': (text) => text.replaceAll('DATABASE_URL', 'the database URL'),
   'relay/relay.module.ts': (text) =>
     text
@@ -43,6 +44,8 @@ ${text.slice(text.indexOf('export const routes'))}`,
 
 /** Returns the name of the template that a file is cut from, or else its own. */
 export function sourceOf(target: string): string {
+  // The team's own file may ignore the address that the check gives it.
+  if (target === 'relay/check-database.ts') return 'relay/open-database.ts';
   return pieces[target]?.from ?? target;
 }
 

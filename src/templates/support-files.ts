@@ -57,7 +57,7 @@ export function renderUsedRuntime(
     .map((name) => joinPath(service.outbox, name))
     .filter((file) => isRuntimeFile(service, file))
     .map((file) => withoutExtension(nameInLayout(service, file)))
-    .filter((stem) => /^(?:buses\/)?[\w-]+$/.test(stem));
+    .filter((stem) => /^(?:buses\/|check\/)?[\w-]+$/.test(stem));
   const names = [...exportedStems(workspace, service), ...direct]
     .map((stem) => `${stem}.ts`)
     .filter((name) => hasTemplate(`outbox/${name}`));

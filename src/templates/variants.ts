@@ -65,6 +65,10 @@ export function variantOf(name: string, { orm, database }: Stack): string {
       return variants?.database ?? name;
     case 'driver.ts':
       return orm === null || orm === 'typeorm' ? name : `driver.${orm}.ts`;
+    case 'check/open.ts':
+      return orm === null || orm === 'typeorm' ? name : `check/open.${orm}.ts`;
+    case 'check/tables.ts':
+      return database === 'mongodb' ? 'check/tables.mongodb.ts' : name;
     case 'run.ts':
       return database === 'mongodb' ? 'run.mongodb.ts' : name;
     case 'join.ts':

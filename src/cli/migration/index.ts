@@ -8,6 +8,7 @@ import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { withConnection } from '../../schema/connection.js';
 import { introspect } from '../../schema/introspect.js';
 import type { TableRole } from '../../schema/tables.js';
+import { renderCheck } from '../../templates/checks.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { findOldDriver } from '../../templates/compiler-settings.js';
 import { withFileNames } from '../../templates/javascript/convert.js';
@@ -154,11 +155,15 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
 /** With a test of the code, for the user's own database; one that is there stays. */
 function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
   if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
-  const tests = renderTests(
-    workspace,
-    { ...service, database: plan.database },
-    { role, tables: config.tables, style: codeStyleOf(workspace, service) },
-  );
+  const target = {
+    service: { ...service, database: plan.database },
+    tables: config.tables,
+    style: codeStyleOf(workspace, service),
+  };
+  const tests =
+    service.runtime === undefined
+      ? renderTests(workspace, target.service, { ...target, role })
+      : renderCheck(target, role, plan.code);
   const added = tests
     .filter(({ file }) => workspace.read(file) === null)
     .map(({ file, content }): Change => ({ file, before: null, after: content }));

@@ -8,6 +8,7 @@ import { isAsRecorded, isSameCode } from '../../editing/same-code.js';
 import { findAppModule, type AppModule } from '../../templates/app-module.js';
 import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
+import { hasOutboxCheck } from '../../templates/checks.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { linesOfConnections } from '../../templates/connections.js';
 import { hasScope } from '../../templates/delivery.js';
@@ -103,6 +104,7 @@ export async function generateRelay(
     leaders: leading,
     parts: relayParts.filter((part) => present.parts.includes(part) || wishes.with?.includes(part)),
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
+    hasCheck: hasOutboxCheck(known?.files.keys()),
     hasDelivery: hasScope(workspace, service),
     variables: findBrokerVariables(
       workspace,

@@ -4,6 +4,7 @@ import type { NewFile } from '../../core/outcome.js';
 import { isAsRecorded } from '../../editing/same-code.js';
 import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
+import { hasOutboxCheck } from '../../templates/checks.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
@@ -57,6 +58,7 @@ export function renderAgain(
     ...findParts((stem) => files.get(`${stem}${extension}`)),
     appModule: module === null ? null : { file, name },
     hasDelivery,
+    hasCheck: hasOutboxCheck(files.keys()),
     variables: has('relay/publishers')
       ? findBrokerVariables(workspace, service, textOf(`relay/publishers${extension}`))
       : {},

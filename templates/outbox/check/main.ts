@@ -1,0 +1,67 @@
+// Tests the guarantees on a database that has the service's migrations. The README one folder up says how to run it.
+import { randomBytes } from 'node:crypto';
+import type { Transaction } from '../database.js';
+import { driver } from '../driver.js';
+import { openFrame } from '../scope.js';
+import { find, type Checks, type Join } from './kit.js';
+import { openDatabase } from './open.js';
+import { createTable, dropTable, insert } from './tables.js';
+
+const suites = { outbox: './outbox', inbox: './inbox', relay: '../relay/check' };
+const extension = /\.[jt]s$/.exec(process.argv[1] ?? '')?.[0] ?? '.js';
+
+/** The arguments name suites; without any, all that the run time has are run. */
+async function findChecks(asked: readonly string[]): Promise<Checks> {
+  const checks = {};
+  for (const name of asked.length > 0 ? asked : Object.keys(suites)) {
+    const file = (suites as Record<string, string | undefined>)[name];
+    const suite = file === undefined ? null : await find<{ checks: Checks }>(file + extension);
+    if (suite === null && asked.length > 0) throw new Error(`The run time has no check '${name}'.`);
+    Object.assign(checks, suite?.checks);
+  }
+  if (Object.keys(checks).length === 0) throw new Error('No check was found beside this file.');
+  return checks;
+}
+
+/** Without a joined pool, a handler's queries run in this transaction through `enlist`. */
+async function scopeTransaction(target: object): Promise<Transaction | undefined> {
+  const owner = driver.poolOf?.(target) ?? driver.ownerOf({ target, steps: [] }) ?? target;
+  return (await openFrame()?.scope.transaction.open(owner))?.handle;
+}
+
+async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<number> {
+  if (!url) throw new Error("Set OUTBOX_TEST_DATABASE_URL to a database that has the service's migrations.");
+  const checks = await findChecks(process.argv.slice(2));
+  const join = await find<{ joinPool: Join }>(`../join${extension}`);
+  const opened = await openDatabase(url, join?.joinPool ?? ((pool) => pool));
+  const { database } = opened;
+  let exitCode = 0;
+  for (const [title, check] of Object.entries(checks)) {
+    const name = `outbox_check_${randomBytes(8).toString('hex')}`;
+    const write = async (): Promise<unknown> =>
+      insert(database, name, join === null ? await scopeTransaction(database) : undefined);
+    await createTable(database, name);
+    try {
+      await check({ url, database, name, write });
+      console.log(`ok      ${title}`);
+    } catch (error) {
+      exitCode = 1;
+      console.log(`FAILED  ${title}\n        ${String(error)}`);
+    }
+    await dropTable(database, name);
+  }
+  await opened.close();
+  return exitCode;
+}
+
+// A check that never settles ends the process without a verdict.
+process.exitCode = 1;
+main().then(
+  (exitCode) => process.exit(exitCode),
+  (error: unknown) => {
+    // An address with several IPs fails with one error for each, and no message of its own.
+    const [first = error] = (error as { errors?: unknown[] }).errors ?? [];
+    console.error(String(first));
+    process.exit(2);
+  },
+);

@@ -1,0 +1,30 @@
+import { run, type Database, type Transaction } from '../database.js';
+import type { Context } from './kit.js';
+
+type Filter = Readonly<Record<string, string>>;
+
+export function createTable(database: Database, table: string): Promise<unknown> {
+  return run(database, `CREATE TABLE ${table} (id serial PRIMARY KEY, amount int)`);
+}
+
+export function dropTable(database: Database, table: string): Promise<unknown> {
+  return run(database, `DROP TABLE ${table}`);
+}
+
+export function insert(database: Database, table: string, transaction?: Transaction): Promise<unknown> {
+  return run(transaction ?? database, `INSERT INTO ${table} (amount) VALUES (1)`);
+}
+
+export async function count(context: Context, table: string, filter: Filter = {}): Promise<number> {
+  return (await run(context.database, `SELECT 1 AS one ${from(context, table, filter)}`)).rows.length;
+}
+
+export function remove(context: Context, table: string, filter: Filter): Promise<unknown> {
+  return run(context.database, `DELETE ${from(context, table, filter)}`);
+}
+
+/** The values are the check's own words, so they need no escaping. */
+function from({ url }: Context, table: string, filter: Filter): string {
+  const where = Object.entries(filter).map(([column, value]) => ` AND ${column} = '${value}'`);
+  return `FROM ${url.startsWith('postgres') ? table : table.replace(/"/g, '`')} WHERE 1 = 1${where.join('')}`;
+}

@@ -1,0 +1,126 @@
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { OrmId } from '../../src/core/config.js';
+import { createStatements, newTable } from '../../src/schema/create.js';
+import { defaultTables } from '../../src/schema/tables.js';
+import { generateClient } from '../drivers/prisma-client.js';
+import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
+import { renderApart } from '../templates/render-apart.js';
+import { linkPackages, type InstalledTool } from '../tools/link.js';
+import { service } from './service.js';
+import { isHere, keepsApart, target, type Target } from './target.js';
+
+const [mongodb, prisma] = await Promise.all([service('mongodb'), service('prisma')]);
+
+type Stack = readonly [OrmId, 'postgresql' | 'mariadb' | 'mongodb', 'cjs' | 'esm', InstalledTool?];
+
+function place([orm, database, language, tool]: Stack): string {
+  const style = { language, importExtension: language === 'esm' ? '.js' : '', quotes: 'single' } as const;
+  const files = renderApart({ orm, database }, { style, isJoined: tool !== 'mikro-orm-7' });
+  const root = temporaryProject({
+    'package.json': JSON.stringify({ type: language === 'esm' ? 'module' : 'commonjs' }),
+    ...Object.fromEntries(files.map(({ file, content }) => [file, content])),
+  });
+  symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+  if (tool !== undefined) linkPackages(path.join(root, 'source'), tool);
+  if (orm === 'prisma')
+    symlinkSync(path.join(prisma.url, 'node_modules'), path.join(root, 'source/node_modules'), 'junction');
+  return root;
+}
+
+/** A database with rows of the team's in both tables. */
+async function migrated(dialect: 'postgresql' | 'mariadb'): Promise<Target> {
+  const at = await target(dialect);
+  for (const role of ['outbox', 'inbox'] as const) {
+    const { spec, options } = newTable(defaultTables, role, dialect);
+    for (const statement of createStatements(spec, options)) await at.run(statement);
+  }
+  await keepsApart(at);
+  return at;
+}
+
+function contentsOf(at: Target): Promise<unknown> {
+  const tables = at.dialect === 'mariadb' ? 'SHOW TABLES' : 'SELECT count(*) FROM pg_tables';
+  return Promise.all(['SELECT * FROM outbox', 'SELECT * FROM inbox', tables].map((sql) => at.query(sql)));
+}
+
+function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; text: string }> {
+  const env = { OUTBOX_TEST_DATABASE_URL: url, ...more };
+  return new Promise((resolve) =>
+    execFile(process.execPath, ['source/outbox/runtime/check/main.js'], { cwd, env }, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, text: stdout + stderr }),
+    ),
+  );
+}
+
+const passed = {
+  code: 0,
+  text: expect.stringMatching(/^ok +commit.*\nok +rollback.*\nok +duplicate.*\nok +relay.*\n/) as string,
+};
+
+describe("the check on a team's database", () => {
+  it.for<Stack>([
+    ['typeorm', 'mariadb', 'cjs'],
+    ['prisma', 'postgresql', 'cjs'],
+    ['drizzle', 'postgresql', 'esm'],
+    ['mikro-orm', 'postgresql', 'cjs', 'mikro-orm-6'],
+    ['mongoose', 'mongodb', 'cjs', 'mongodb-6'],
+    ...repetitions<Stack>(
+      ['typeorm', 'postgresql', 'esm'],
+      ['prisma', 'mariadb', 'esm'],
+      ['drizzle', 'mariadb', 'cjs'],
+      ['mikro-orm', 'mariadb', 'cjs', 'mikro-orm-6'],
+      ['mikro-orm', 'postgresql', 'esm', 'mikro-orm-7'],
+      ['mongodb', 'mongodb', 'esm', 'mongodb-7'],
+      ['knex', 'postgresql', 'esm'],
+      ['knex', 'mariadb', 'cjs'],
+      ['kysely', 'postgresql', 'esm'],
+      ['kysely', 'mariadb', 'esm'],
+      ['sequelize', 'postgresql', 'cjs'],
+      ['sequelize', 'mariadb', 'esm'],
+      ['pg', 'postgresql', 'esm'],
+      ['mysql2', 'mariadb', 'cjs'],
+    ),
+  ])("passes with %s on %s as %s, and leaves the team's rows alone", async (stack, { skip }) => {
+    const [orm, database] = stack;
+    if (database === 'mongodb') {
+      skip(!mongodb.available);
+      const url = new URL(mongodb.url);
+      url.pathname = `/check_${randomBytes(4).toString('hex')}`;
+      expect(await check(place(stack), url.href)).toEqual(passed);
+      return;
+    }
+    skip(!isHere[database] || (orm === 'prisma' && !prisma.available));
+    const at = await migrated(database);
+    const before = await contentsOf(at);
+    const client = orm === 'prisma' ? path.join(generateClient(prisma.url, database), 'index.js') : '';
+    expect(await check(place(stack), at.url, { OUTBOX_TEST_PRISMA_CLIENT: client })).toEqual(passed);
+    expect(await contentsOf(at)).toEqual(before);
+  });
+
+  it.skipIf(!isHere.postgresql).each([
+    ['commit', 'capture', 'run: (onSent) => send(args, onSent)', 'run() {}'],
+    ['rollback', 'join', 'joinDriverPool(poolBelow(pool));', ''],
+    ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
+    ['relay', 'relay/rows', "SET status = 'sent'", "SET status = 'pending'"],
+  ])('fails if %s is broken', async (name, stem, right, wrong) => {
+    const [root, at] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];
+    const file = path.join(root, `source/outbox/runtime/${stem}.js`);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(right, wrong));
+    const before = await contentsOf(at);
+    expect(await check(root, at.url)).toEqual({
+      code: 1,
+      text: expect.stringMatching(`FAILED  ${name}.*\n.*expected`) as string,
+    });
+    expect(await contentsOf(at)).toEqual(before);
+  });
+
+  it("does not fall back on the service's own database", async () => {
+    const result = await check(place(['pg', 'postgresql', 'cjs']), '', { DATABASE_URL: 'not an address' });
+    expect(result).toEqual({ code: 2, text: expect.stringContaining('Set OUTBOX_TEST_DATABASE_URL') as string });
+  });
+});

@@ -1,0 +1,28 @@
+import type { ServiceConfig } from '../../src/core/config.js';
+import type { NewFile } from '../../src/core/outcome.js';
+import { defaultTables as tables } from '../../src/schema/tables.js';
+import { defaultCodeStyle } from '../../src/templates/code-style.js';
+import { renderWithImports } from '../../src/templates/place.js';
+import { renderRelayFiles, type RelayPlan } from '../../src/templates/relay-files.js';
+import { service as ledger } from './render.js';
+
+/** Outbox, inbox, relay and their checks, with the run time in a folder of its own. */
+export function renderApart(
+  own: Partial<ServiceConfig>,
+  { style = defaultCodeStyle, isJoined = false, ...plan }: Partial<RelayPlan> & { readonly isJoined?: boolean } = {},
+): NewFile[] {
+  const service = { ...ledger, runtime: 'source/outbox/runtime', ...own };
+  const names = ['routes.ts', 'check/main.ts', 'check/outbox.ts', 'check/inbox.ts', ...(isJoined ? ['join.ts'] : [])];
+  const files = [
+    ...renderWithImports({ service, tables, style }, names),
+    ...renderRelayFiles(service, tables, {
+      style,
+      transports: ['http'],
+      appModule: null,
+      hasDelivery: true,
+      hasCheck: true,
+      ...plan,
+    }),
+  ];
+  return [...new Map(files.map((file) => [file.file, file])).values()];
+}
