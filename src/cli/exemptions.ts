@@ -16,6 +16,8 @@ type Project = Pick<CommandContext, 'workspace' | 'config'>;
 /** Commands rewrite these files in a format of their own. */
 const ownPaths = ['.outboxify', 'OUTBOX-MIGRATION.md', 'outboxify.json'];
 
+const readByPrettier = /\.(?:[cm]?[jt]sx?|json|ya?ml|md)$/;
+
 /**
  * Adds the changes to the project's tool settings that keep its format check and linter green after these changes:
  * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript.
@@ -40,7 +42,8 @@ export async function withExemptions(project: Project, given: readonly Change[])
   const placeOf = (file: string): string => folders.find((folder) => isInFolder(file, folder)) ?? file;
   const unformatted: string[] = [];
   for (const file of created)
-    if (!records.includes(file) && !(await hasPrettier(workspace, file))) unformatted.push(placeOf(file));
+    if (readByPrettier.test(file) && !records.includes(file) && !(await hasPrettier(workspace, file)))
+      unformatted.push(placeOf(file));
 
   const scripts = created.filter((file) => file.endsWith('.js') && folders.includes(placeOf(file)));
   const settings = [

@@ -9,7 +9,7 @@ import { recordedRuntime } from './shared-runtimes.js';
 export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
 /** The generated files that the team reads and edits, without their extension. */
-const TEAM_FILES =
+export const TEAM_FILES =
   /^(?:routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
 
 /** These name one service's pool, so they stay with the service even if it shares the rest of its run time. */

@@ -9,8 +9,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
+import { relayParts } from '../../src/templates/relay-parts.js';
 import { relayTransports, type RelayTransport } from '../../src/templates/publishers.js';
 import { check, problemsOf, strict } from '../templates/problems.js';
+import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../templates/render.js';
 import { repetitions } from '../repetitions.js';
 
@@ -238,6 +240,40 @@ describe('the generated code', () => {
     const pattern = `${root}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`;
     expect(await lint(program, pattern)).toEqual({ count: overThirty, problems: [] });
   });
+
+  it.each([{ esm: false }, ...repetitions({ esm: true })])(
+    'compiles with the run time apart, all parts and the checks: %o',
+    async ({ esm }) => {
+      const root = path.join(directory, `apart-${esm}`);
+      const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;
+      const appModule = { file: 'source/app.ts', name: 'App' };
+      const stacks = [
+        ['typeorm', 'postgresql'],
+        ['prisma', 'mysql'],
+        ['mongoose', 'mongodb'],
+      ] as const;
+      for (const [orm, database] of [
+        ...stacks,
+        ...repetitions(...(['sequelize', 'kysely', 'knex', 'drizzle', 'pg'] as const)).map(
+          (each) => [each, 'postgresql'] as const,
+        ),
+      ]) {
+        const inNest = orm === 'typeorm' || orm === 'prisma' ? { appModule, transports: ['nest' as const] } : {};
+        const files = renderApart({ orm, database }, { style, parts: relayParts, leaders: ['ioredis'], ...inNest });
+        for (const { file, content } of [...files, { file: appModule.file, content: 'export class App {}\n' }]) {
+          mkdirSync(path.dirname(path.join(root, orm, file)), { recursive: true });
+          writeFileSync(path.join(root, orm, file), content);
+        }
+      }
+      writeFileSync(path.join(root, 'package.json'), JSON.stringify({ type: esm ? 'module' : 'commonjs' }));
+      writeFileSync(path.join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions: esm ? nodeEsm : nestStarter }));
+      const { program, problems } = check(root);
+      expect(problems).toEqual([]);
+      expect(
+        await lint(program, `${root}/*/source/outbox/{relay/*,runtime/check/*,runtime/relay/{check,run-*}}.ts`),
+      ).toEqual({ count: overThirty, problems: [] });
+    },
+  );
 
   it.each([{ name: 'javascript', esm: false }, ...repetitions({ name: 'javascript-esm', esm: true })])(
     'compiles beside sources in JavaScript: $name',

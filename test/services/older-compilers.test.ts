@@ -7,6 +7,7 @@ import { afterAll, expect, it } from 'vitest';
 import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import { placeWithImports } from '../../src/templates/place.js';
+import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../templates/render.js';
 import { repetitions } from '../repetitions.js';
 
@@ -36,6 +37,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
   const projects = {
     nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),
     ...Object.fromEntries(joinedStacks.map(([orm, database]) => [orm, renderJoin({ orm, database }, style)])),
+    apart: renderApart({ orm: 'prisma' }, { style, transports: ['amqp'], parts: ['ordering', 'leader'] }),
     plain: [
       ...renderStandalone(stack, style, ['amqp', 'bull', 'ioredis']),
       ...renderTestsOf(stack, style),
