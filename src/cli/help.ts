@@ -119,6 +119,7 @@ const texts: Readonly<Record<string, CommandText>> = {
       'relay --service orders',
       'relay --service orders --write',
       'relay --transport kafkajs --write',
+      'relay --deploy kubernetes --with ordering,monitoring --write',
       'relay --cdc debezium --write',
       'relay --switch cdc --db "$DATABASE_URL"',
       'relay --switch polling --connect http://localhost:8083',

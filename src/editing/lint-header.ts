@@ -31,6 +31,8 @@ function hasRuntimeName(file: string): boolean {
 
 /** In the flat layout every generated file opts out. */
 function isInFlatPackage(workspace: Workspace, file: string): boolean {
+  // The move to the new layout writes the entry while the flat files are still there.
+  if (/\/(?:index|outboxify)\.[jt]s$/.test(file)) return false;
   const home = foldersUp(path.posix.dirname(file)).find(
     (folder) => findIn(workspace, folder, ['package.json']) !== null,
   );

@@ -14,7 +14,7 @@ export interface ChosenParts {
 }
 
 /** The file that `relay/parts.ts` imports for a part. */
-const stems = { ordering: 'in-order', leader: 'row-lead', 'wake-up': 'listen', 'low-priority': 'back-pressure' };
+const stems = { ordering: 'in-order', leader: 'lead-by-row', 'wake-up': 'listen', 'low-priority': 'back-pressure' };
 
 /** Returns the parts of a relay. `read` gives a file such as `relay/parts`. A flat relay keeps all when it moves: any may be in use. */
 export function findParts(read: (name: string) => string | null | undefined): ChosenParts {

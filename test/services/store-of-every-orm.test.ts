@@ -328,7 +328,7 @@ async function generated(orm: string, dialect: Dialect) {
     'listen',
     'log',
     'optional-parts',
-    'row-lead',
+    'lead-by-row',
     'publisher',
     'relay',
     'turns',

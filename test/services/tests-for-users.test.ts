@@ -4,7 +4,7 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { runUpdate } from '../../src/cli/update/index.js';
-import { temporaryProject } from '../project.js';
+import { flatLayout, temporaryProject } from '../project.js';
 import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { freshDatabase, service } from './service.js';
@@ -22,6 +22,7 @@ async function generate(
     'package.json': JSON.stringify({ name: 'parcels', type: 'module', dependencies: { pg: '^8', ...dependencies } }),
     'src/main.ts': 'export {};\n',
     'tsconfig.json': '{}',
+    ...flatLayout,
     ...files,
   });
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
@@ -84,7 +85,7 @@ async function run(_: unknown, statement: string, values: unknown[] = []) {
 }
 `;
 
-describe.skipIf(!database.available)('the tests that a service gets', () => {
+describe.skipIf(!database.available)('the tests that a service in the flat layout gets', () => {
   beforeAll(async () => (await connectWithTables(database.url)).destroy());
 
   it.each(['knex', ...repetitions('typeorm')])(

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { ClientRMQ } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import amqp from 'amqplib';
@@ -55,7 +56,7 @@ function generate(dialect: 'postgresql' | 'mariadb') {
   const style = { importExtension: '', quotes: 'single', tracing: 'opentelemetry' } as const;
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style),
-    ...renderRelayFiles(own, tables, { style, transports: ['amqp'], appModule: null }),
+    ...renderRelayFiles(own, tables, { style, transports: ['amqp', 'nest'], appModule: null }),
   ]) {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(
@@ -76,6 +77,7 @@ function generate(dialect: 'postgresql' | 'mariadb') {
       store(transaction: never, event: IntegrationEvent, entry: OutboxEntry): Promise<void>;
     }),
     ...(require('./relay/open-database') as { openDatabase(url: string): Promise<OpenDatabase<never>> }),
+    ...(require('./relay/nest-publisher') as { NestPublisher: new (find: () => unknown) => Publisher }),
     ...(require('./relay/relay') as { Relay: new (parts: RelayParts) => Relay }),
     ...(require('./relay/amqp-publisher') as { AmqpPublisher: new (url: string) => AmqpPublisher }),
   };
@@ -171,6 +173,21 @@ describe.each(['postgresql', 'mariadb'] as const)('an outbox with the trace cont
       await Promise.all([opened.close(), connection.close()]);
     },
   );
+});
+
+it.skipIf(!rabbitmq.available)('sends the trace context through a Nest client', async () => {
+  const queue = `placed-${randomUUID()}`;
+  const client = new ClientRMQ({ urls: [rabbitmq.url], queue, queueOptions: { expires: 60_000 } });
+  const connection = await amqp.connect(rabbitmq.url);
+  ends.push(() => Promise.all([client.close(), connection.close()]));
+  const publisher = new (generate('postgresql').NestPublisher)(() => client);
+  const route = { transport: 'nest', client: 'ORDERS', pattern: 'placed' } as const;
+  const message = { id: randomUUID(), type: 'placed', aggregateId: '1', payload: '{}', traceparent: '00-a-b-01' };
+  publisher.brokerOf(route);
+  await publisher.publish(route, message);
+  expect(await (await connection.createChannel()).get(queue)).toMatchObject({
+    properties: { headers: { eventId: message.id, traceparent: '00-a-b-01' } },
+  });
 });
 
 describe('the check', () => {

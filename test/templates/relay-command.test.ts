@@ -112,6 +112,7 @@ describe('outboxify relay', () => {
   it('writes one that stands by itself for a service on MongoDB, and no connector', async () => {
     const cwd = temporaryProject({
       'package.json': JSON.stringify({ name: 'parcels', dependencies: { mongoose: '^9', amqplib: '^0.10' } }),
+      ...flatLayout,
       'src/main.ts': "import mongoose from 'mongoose';\nvoid mongoose.connect('');\n",
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
@@ -122,6 +123,7 @@ describe('outboxify relay', () => {
     expect(read('listen.ts')).toContain("import { openDatabase } from './open-database';");
     expect(existsSync(path.join(cwd, 'src/outbox/relay/relay.module.ts'))).toBe(false);
     await expect(relay(cwd, { cdc: 'debezium' })).rejects.toMatchObject({ code: 'unsupported-stack' });
+    await expect(relay(cwd, { with: ['module'] })).rejects.toMatchObject({ code: 'option-not-possible' });
   });
 
   it('opens the database by the variable that the service reads, and names it wherever it says what to set', async () => {
@@ -135,9 +137,9 @@ describe('outboxify relay', () => {
     expect((await relay(cwd, { write: true, quiet: false })).code).toBe(0);
     expect(notes.mock.calls.join('')).toContain('set PARCELS_DB as the service has it');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
-    expect(read('src/outbox/relay/main.ts')).toContain("setting('PARCELS_DB', exampleUrl)");
-    for (const file of ['src/outbox/README.md', 'src/outbox/relay/fault.ts', 'deploy/outbox-relay.service'])
-      expect(read(file)).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
+    expect(read('src/outbox/relay/main.ts')).toContain("databaseVariable: 'PARCELS_DB'");
+    expect(read('src/outbox/runtime/relay/fault.ts')).not.toContain('DATABASE_URL');
+    expect(read('deploy/outbox-relay.service')).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
   });
 
   it('leaves files alone that were edited since, and writes those that are gone', async () => {

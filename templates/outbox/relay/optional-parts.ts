@@ -6,7 +6,7 @@ import { ordering } from './in-order.js';
 import { leaders, leadId, type Leader, type LeadTimes } from './leader.js';
 import { listen } from './listen.js';
 import type { RelayOptions } from './options.js';
-import { leadByRow } from './row-lead.js';
+import { leadByRow } from './lead-by-row.js';
 
 /** The code behind the settings that are off by default. */
 export interface OptionalParts {
