@@ -178,11 +178,11 @@ export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], 
   const isPhp = subscriber.file.endsWith('.php');
   if (writes.length > 0 && isPhp) return `move its writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
   if (writes.length > 0)
-    return `move its writes at ${writes.join(', ')} after 'isFirstDelivery', into the same transaction`;
+    return `move its writes at ${writes.join(', ')} into 'withInbox', or after 'isFirstDelivery', into the same transaction`;
   if (hasInboxCodemod(subscriber))
     return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
   if (isPhp) return "wrap its work in 'Inbox::handleOnce', by hand";
-  return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand";
+  return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand ('migration inbox --manual' writes that function)";
 }
 
 export function cutOver(service: string, facts: ProjectFacts): Gate {

@@ -373,8 +373,11 @@ function includedFolders(workspace: Workspace, root: string, globs: readonly str
     if (workspace.read(joinPath(root, folder, 'outbox/.generated.json')) !== null) return 0;
     return SOURCE_FOLDERS.includes(folder) ? 1 : SIDE_FOLDERS.test(folder) ? 3 : 2;
   };
+  // Earlier releases passed over a glob that starts with `./`, and their code may lie in a usual folder or the root.
+  const isSettled = [...SOURCE_FOLDERS, '.'].some((folder) => rank(folder) === 0);
   return globs
-    .map((glob) => glob.split('/')[0] ?? '')
+    .filter((glob) => !isSettled || !glob.startsWith('./'))
+    .map((glob) => joinPath(glob).split('/')[0] ?? '')
     .filter((folder) => /^\w[\w.-]*$/.test(folder))
     .sort((a, b) => rank(a) - rank(b));
 }

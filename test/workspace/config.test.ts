@@ -3,6 +3,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { ConfigError } from '../../src/core/errors.js';
 import { completeConfig, defaultConfig, parseConfig, readConfig } from '../../src/workspace/config.js';
+import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
 
@@ -162,3 +163,13 @@ function errorOf(run: () => unknown): ConfigError {
   }
   throw new Error('nothing was thrown');
 }
+
+test.each([
+  [['db/**/*.ts', 'src'], {}, 'src/outbox'],
+  [['knexfile.ts', 'scripts', './app/**/*'], {}, 'app/outbox'],
+  [['db', 'src'], { 'db/outbox/.generated.json': '{}' }, 'db/outbox'],
+])('with %j in tsconfig, generated code goes beside the application, or stays where it is', (include, more, outbox) => {
+  const sources = ['knexfile.ts', 'db/seed.ts', 'scripts/release.ts', outbox.startsWith('app') ? 'app/main.ts' : 'src/main.ts'];
+  const files = { ...Object.fromEntries(sources.map((file) => [file, ''])), 'tsconfig.json': JSON.stringify({ include }), ...more };
+  expect(detectServices(memoryWorkspace(files))).toMatchObject([{ outbox }]);
+});
