@@ -10,6 +10,7 @@ import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/styl
 import type { Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
 import { declareRuntimeImports } from './runtime-dependencies.js';
+import { unignoreRuntimes } from './runtime-ignores.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'>;
 
@@ -23,7 +24,7 @@ const readByPrettier = /\.(?:[cm]?[jt]sx?|json|ya?ml|md)$/;
  * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript.
  */
 export async function withExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
-  const changes = [...given, ...declareRuntimeImports(project, given)];
+  const changes = [...given, ...declareRuntimeImports(project, given), ...unignoreRuntimes(project.workspace, given)];
   const { workspace } = project;
   const written = changes.filter(({ before, after }) => after !== null && after !== before);
   const isChecked = (file: string): boolean =>

@@ -20,9 +20,10 @@ const [scope, record] = ['src/outbox/runtime/scope.js', 'src/outbox/.generated.j
 
 describe('the run time', () => {
   it('is marked as generated, and has nothing that the project does not use', async () => {
-    const { cwd, read, rewrite } = await loans();
+    const { cwd, read, rewrite } = await loans({ '.gitignore': 'runtime/\n' });
     await rewrite('lend');
     git(cwd, 'init');
+    expect(git(cwd, 'add', '--verbose', '.')).toContain(scope);
     const marks = git(
       cwd,
       'check-attr',
