@@ -6,28 +6,39 @@ import { planMigration } from '../../src/cli/migration/plan.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
 import { prepareInbox, prepareRewrite } from '../../src/rewrite/execute.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
+import { planEntry } from '../../src/templates/entry.js';
+import { tableExports } from '../../src/templates/table-code.js';
 import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { findHandler, findSubscriber, fixtures, isUpdating, readCases, readTree } from '../codemods/harness.js';
 import '../parse-once.js';
+import { flatLayout } from '../project.js';
 import { isLong } from '../repetitions.js';
 
 // A fixture tests its own codemod. This runs it as a user does: with the real generated code, and without naming a form.
 
-const base = Object.fromEntries(
-  [...readTree(path.join(fixtures, '_base'))].filter(([file]) => !file.includes('/outbox/')),
-);
-for (const role of ['outbox', 'inbox']) {
-  const workspace = memoryWorkspace({ ...base });
-  const [service] = resolveServices(workspace, defaultConfig);
-  const wishes = { name: null, now: 0, tool: null, database: 'postgresql', live: null, isConcurrent: false };
-  for (const { file, after } of planMigration({ workspace, config: defaultConfig, service, role, ...wishes }).changes)
-    if (file.includes('/outbox/')) base[file] = after;
+function setUp(first) {
+  const base = Object.fromEntries(
+    [...readTree(path.join(fixtures, '_base'))].filter(([file]) => !file.includes('/outbox/')),
+  );
+  Object.assign(base, first);
+  for (const role of ['outbox', 'inbox']) {
+    const workspace = memoryWorkspace({ ...base });
+    const [service] = resolveServices(workspace, defaultConfig);
+    const wishes = { name: null, now: 0, tool: null, database: 'postgresql', live: null, isConcurrent: false };
+    for (const { file, after } of planMigration({ workspace, config: defaultConfig, service, role, ...wishes }).changes)
+      if (file.includes('/outbox/')) base[file] = after;
+    for (const { file, after } of planEntry(workspace, service, tableExports(service, role))) base[file] = after;
+  }
+  return base;
 }
+const [apart, flat] = [{}, flatLayout].map(setUp);
 
 async function outcomeOf(fixture): Promise<string> {
-  const files = { ...base, ...Object.fromEntries(readTree(path.join(fixture.folder, 'input'))) };
+  const own = [...readTree(path.join(fixture.folder, 'input'))];
+  // A fixture that has or imports generated code has it in the flat layout.
+  const files = { ...(own.join().includes('/outbox/') ? flat : apart), ...Object.fromEntries(own) };
   const workspace = memoryWorkspace(files);
   const config = completeConfig({ ...defaultConfig, ...JSON.parse(files['outboxify.json'] ?? '{}') }, workspace);
   const input = { workspace, config, analysis: analyse(workspace, config) };

@@ -102,7 +102,7 @@ module.exports = { place, Order };
         );
         await run('rewrite place --to outbox-only --write');
         const stored = await inService(`await place(3);
-        console.log(JSON.stringify(await require('./src/outbox/stored-events').storedEvents(mongoose.connection)))`);
+        console.log(JSON.stringify(await require('./src/outbox/runtime/stored-events').storedEvents(mongoose.connection)))`);
         expect(JSON.parse(stored).map(({ payload }) => JSON.stringify(payload).match(/"number":(\d)/)?.[1])).toEqual([
           '1',
           '2',

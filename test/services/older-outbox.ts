@@ -14,9 +14,14 @@ export async function writeOlderOutbox(root: string, database: Dialect): Promise
   const [service] = resolveServices(workspace, config);
   if (service === undefined) throw new Error('The project has no service.');
   const style = codeStyleOf(workspace, service);
-  for (const { file, content } of renderOutboxFiles({ ...service, database }, config.tables, style, {
-    hasDelivery: false,
-  })) {
+  for (const { file, content } of renderOutboxFiles(
+    { ...service, runtime: undefined, database },
+    config.tables,
+    style,
+    {
+      hasDelivery: false,
+    },
+  )) {
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
     writeFileSync(path.join(root, file), content);
   }

@@ -60,7 +60,7 @@ export async function cancel(id) {
     'exports.Kafka = class { producer() { return { send: async ({ topic }) => console.log(topic) }; } };\n',
   'test/run.mjs': `await import(process.argv[3]);
 const [{ db }, { reserve }, { place }] = [await import('db'), await import('stock'), await import('shop')];
-const { withOutbox } = await import('shop/src/outbox/scope.js');
+const { withOutbox } = await import('shop/src/outbox/runtime/scope.js');
 const both = (id, amount) => withOutbox({ stage: 'dual-publish', events: [] }, () => reserve(id).then(() => place(id, amount)));
 await reserve('alone');
 await Promise.all([both('good', 1), both('bad', 'no number').catch(() => {})]);
@@ -98,7 +98,7 @@ it.skipIf(!postgres.available)(
       symlinkSync(`../packages/${name}`, path.join(cwd, 'node_modules', name));
     const database = await createDatabase('postgresql', postgres.url);
     onTestFinished(() => database.drop());
-    for (const first of ['db', 'shop/src/outbox/join-shared.js']) {
+    for (const first of ['db', 'shop/src/outbox/runtime/join-shared.js']) {
       await database.reset();
       const { stdout } = await promisify(execFile)(process.execPath, ['test/run.mjs', database.url, first], { cwd });
       expect(stdout).toBe('reserved\nreserved\nplaced\n');
