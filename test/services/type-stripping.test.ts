@@ -95,7 +95,7 @@ it.skipIf(!node.available || !redis.available || !database.available)(
     await runOk(root, ['relay', '--write']);
     expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
 
-    await runNode(root, ['--import', './src/outbox/inbox.ts', 'src/main.ts']);
+    await runNode(root, ['--import', './src/outbox/index.ts', 'src/main.ts']);
     expect(await jobs()).toMatchObject([{ id: 7 }]);
     await queue.obliterate();
     const [, entry = ''] = /^ExecStart=.* (\S+)$/m.exec(readText(root, 'deploy/outbox-relay.service')) ?? [];

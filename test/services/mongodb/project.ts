@@ -13,6 +13,7 @@ import { readTemplate } from '../../../src/templates/files.js';
 import { renderRelayFiles } from '../../../src/templates/relay-files.js';
 import { withRouteTypes } from '../../../src/templates/route-types.js';
 import { resolveServices } from '../../../src/workspace/services.js';
+import { flatLayout } from '../../project.js';
 import { linkPackages } from '../../tools/link.js';
 import { transpile } from '../../transpile.js';
 
@@ -68,6 +69,7 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
   const files: Record<string, string> = {
     'package.json': JSON.stringify({ name: 'shop', dependencies: { [orm]: '*', amqplib: '*' } }),
     'src/main.ts': 'export {};\n',
+    ...flatLayout,
     ...more,
   };
   for (const role of ['outbox', 'inbox'] as const) {
