@@ -18,20 +18,25 @@ final class ClientCall
     ];
 
     /** @param list<array-key> $messageKeys the arguments that stand for an AMQPMessage */
-    private function __construct(private array $arguments, private array $messageKeys)
-    {
-    }
+    private function __construct(private array $arguments, private array $messageKeys) {}
 
     /** An AMQP message without a `message_id` gets the event id, so that a consumer can tell a copy. */
     public static function create(object $client, array $arguments, string $eventId): self
     {
         $id = ['message_id' => $eventId];
-        $messageKeys = array_keys(array_filter($arguments, static fn (mixed $value): bool => is_a($value, self::MESSAGE)));
+        $messageKeys = array_keys(
+            array_filter($arguments, static fn(mixed $value): bool => is_a($value, self::MESSAGE)),
+        );
         foreach ($messageKeys as $key) {
             $properties = $arguments[$key]->get_properties() + $id;
-            $table = is_a($properties['application_headers'] ?? null, self::TABLE) ? $properties['application_headers'] : null;
+            $table = is_a($properties['application_headers'] ?? null, self::TABLE)
+                ? $properties['application_headers']
+                : null;
             // A table also knows the AMQP type of each value.
-            $arguments[$key] = [$arguments[$key]->getBody(), ($table ? ['application_headers' => serialize($table)] : []) + $properties];
+            $arguments[$key] = [
+                $arguments[$key]->getBody(),
+                ($table ? ['application_headers' => serialize($table)] : []) + $properties,
+            ];
         }
         foreach (self::BEFORE_PROPERTIES as $class => $defaults) {
             if ($client instanceof $class && array_values($arguments) === $arguments) {
@@ -56,9 +61,12 @@ final class ClientCall
             [$body, $properties] = $arguments[$key];
             if (\is_string($properties['application_headers'] ?? null)) {
                 $allowed = [self::TABLE, 'PhpAmqpLib\Wire\AMQPArray', 'PhpAmqpLib\Wire\AMQPDecimal'];
-                $properties['application_headers'] = unserialize($properties['application_headers'], ['allowed_classes' => $allowed]);
+                $properties['application_headers'] = unserialize($properties['application_headers'], [
+                    'allowed_classes' => $allowed,
+                ]);
             }
-            $arguments[$key] = new (self::MESSAGE)($body, $properties);
+            $class = self::MESSAGE;
+            $arguments[$key] = new $class($body, $properties);
         }
 
         return $arguments;
@@ -67,8 +75,13 @@ final class ClientCall
     /** The defaults differ between versions, and an older extension does not declare them. */
     private static function defaultsOf(object $client, array $defaults): array
     {
-        foreach (array_intersect_key((new \ReflectionMethod($client, 'publish'))->getParameters(), $defaults) as $position => $parameter) {
-            $defaults[$position] = $parameter->isDefaultValueAvailable() ? $parameter->getDefaultValue() : $defaults[$position];
+        foreach (
+            array_intersect_key((new \ReflectionMethod($client, 'publish'))->getParameters(), $defaults)
+            as $position => $parameter
+        ) {
+            $defaults[$position] = $parameter->isDefaultValueAvailable()
+                ? $parameter->getDefaultValue()
+                : $defaults[$position];
         }
 
         return $defaults;

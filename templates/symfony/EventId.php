@@ -17,9 +17,9 @@ final class EventId
         // Milliseconds, then a counter of 12 bits.
         self::$lastTick = max(self::$lastTick + 1, (int) (microtime(true) * 1000) << 12);
         $random = random_bytes(8);
-        $random[0] = \chr(\ord($random[0]) & 0x3F | 0x80);
+        $random[0] = \chr((\ord($random[0]) & 0x3f) | 0x80);
 
-        return self::fromHex(sprintf('%012x7%03x%s', self::$lastTick >> 12, self::$lastTick & 0xFFF, bin2hex($random)));
+        return self::fromHex(sprintf('%012x7%03x%s', self::$lastTick >> 12, self::$lastTick & 0xfff, bin2hex($random)));
     }
 
     public static function fromHex(string $hex): string
@@ -42,14 +42,17 @@ final class EventId
             return null;
         }
         foreach (get_mangled_object_vars($message) as $name => $value) {
-            if (self::PROPERTY === $name || str_ends_with((string) $name, "\0".self::PROPERTY)) {
+            if (self::PROPERTY === $name || str_ends_with((string) $name, "\0" . self::PROPERTY)) {
                 return self::parse($value);
             }
         }
 
         // A getter without a property may return a new id each time.
-        foreach ([self::PROPERTY, 'get'.ucfirst(self::PROPERTY)] as $getter) {
-            if (self::isGetter($message, $getter) && self::parse($message->$getter()) === $id = self::parse($message->$getter())) {
+        foreach ([self::PROPERTY, 'get' . ucfirst(self::PROPERTY)] as $getter) {
+            if (
+                self::isGetter($message, $getter) &&
+                self::parse($message->$getter()) === ($id = self::parse($message->$getter()))
+            ) {
                 return $id;
             }
         }

@@ -18,13 +18,14 @@ class Inbox implements InboxInterface
         private Transactions $transactions,
         private Scopes $scopes,
         private ReceivedEventIds $receivedIds,
-    ) {
-    }
+    ) {}
 
     public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
     {
         if (1 !== preg_match('/^[^\0]{1,190}$/Du', $consumer)) {
-            throw new \InvalidArgumentException(sprintf('The consumer name "%s" must have 1 to 190 characters.', $consumer));
+            throw new \InvalidArgumentException(
+                sprintf('The consumer name "%s" must have 1 to 190 characters.', $consumer),
+            );
         }
         $eventId = $this->receivedIds->find($message) ?? EventId::of($message);
         if (null === $eventId) {
@@ -33,7 +34,7 @@ class Inbox implements InboxInterface
 
         return $this->scopes->run(
             Scope::withoutMessages($this->transactions),
-            fn () => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
+            fn() => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
             // Closing the entity manager would fail the message's other handlers, and its retry in this worker.
             $this->receivedIds->isFromWorker($message),
             $readCommitted,

@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
-/** What application code calls to handle an event once. The container provides Inbox; tests can use Testing\InMemoryInbox. */
+/**
+ * What application code calls to handle an event once. The container provides Inbox; tests can use
+ * Testing\InMemoryInbox.
+ */
 interface InboxInterface
 {
     /**

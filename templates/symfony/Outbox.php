@@ -32,15 +32,20 @@ class Outbox implements OutboxInterface
         private ?LegacySends $legacySends = null,
         private ?LegacyNotes $legacyNotes = null,
         private ?WrittenEntities $written = null,
-    ) {
-    }
+    ) {}
 
     /** @param StampInterface[] $stamps */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
     {
         $envelope = Envelope::wrap($message, $stamps);
         if (0 === $this->transactions->level()) {
-            throw new \LogicException(sprintf('Cannot store "%s" in the outbox: no transaction is open. Call store() in the transaction that saves the data.', $envelope->getMessage()::class));
+            throw new \LogicException(
+                sprintf(
+                    'Cannot store "%s" in the outbox: no transaction is open. ' .
+                        'Call store() in the transaction that saves the data.',
+                    $envelope->getMessage()::class,
+                ),
+            );
         }
         if (null !== $bus && null === $envelope->last(BusNameStamp::class)) {
             $envelope = $envelope->with(new BusNameStamp($bus));
@@ -49,13 +54,23 @@ class Outbox implements OutboxInterface
         return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
     }
 
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function dualPublish(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         return $this->run($this->scope($messageClasses, true, $logSendErrors), $work, $readCommitted, $keep);
     }
 
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function storeOnly(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         return $this->run($this->scope($messageClasses, false, $logSendErrors), $work, $readCommitted, $keep);
     }
 
@@ -65,8 +80,12 @@ class Outbox implements OutboxInterface
         $this->scopes->capturePortCall(
             $messages,
             // A port that returns may have swallowed an error, so only its failure is noted on the row.
-            fn (object $message): Envelope => $this->insert(new Envelope($message), Destination::port($port, $method), false),
-            static fn (array $messages) => $service->$method(...$messages),
+            fn(object $message): Envelope => $this->insert(
+                new Envelope($message),
+                Destination::port($port, $method),
+                false,
+            ),
+            static fn(array $messages) => $service->$method(...$messages),
         );
     }
 
@@ -80,13 +99,21 @@ class Outbox implements OutboxInterface
         $stamp = new EventIdStamp();
         $this->scopes->capturePortCall(
             [ClientCall::create($client, $arguments, $stamp->getEventId())],
-            fn (ClientCall $call): Envelope => $this->insert(new Envelope($call, [$stamp]), Destination::port($route, 'send'), false),
-            static fn (array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
+            fn(ClientCall $call): Envelope => $this->insert(
+                new Envelope($call, [$stamp]),
+                Destination::port($route, 'send'),
+                false,
+            ),
+            static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
         );
     }
 
-    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function transactional(
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         $scope = $this->scope([], false, $logSendErrors);
         $scope->joinsDeferred = true;
 
@@ -100,7 +127,9 @@ class Outbox implements OutboxInterface
 
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
     {
-        return $keep ? $this->scopes->runAndKeep($scope, $work, $readCommitted) : $this->scopes->run($scope, $work, false, $readCommitted);
+        return $keep
+            ? $this->scopes->runAndKeep($scope, $work, $readCommitted)
+            : $this->scopes->run($scope, $work, false, $readCommitted);
     }
 
     /** @param class-string[] $messageClasses */
@@ -113,7 +142,11 @@ class Outbox implements OutboxInterface
             $alsoSends,
             $logSendErrors,
             $this->transactions,
-            fn (Envelope $envelope, array $transports): Envelope => $this->insert($envelope, Destination::transports($transports), $alsoSends),
+            fn(Envelope $envelope, array $transports): Envelope => $this->insert(
+                $envelope,
+                Destination::transports($transports),
+                $alsoSends,
+            ),
         );
     }
 
@@ -121,16 +154,23 @@ class Outbox implements OutboxInterface
     {
         $notes = $this->legacyNotes;
         $note = $alsoSends && null !== $notes && [] !== $destination->transports ? LegacyNotes::NOT_CONFIRMED : null;
-        $stamp = $this->transactions->storeMessage(fn (): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note));
-        $this->legacySends?->watch($stamp, $destination->transports, static fn (array $ids, bool $wasSent) => $notes?->write($ids, $wasSent));
-        $this->scopes->noteStored($stamp, fn (array $ids): array => $this->repository->findExisting($ids));
+        $stamp = $this->transactions->storeMessage(
+            fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note),
+        );
+        $this->legacySends?->watch(
+            $stamp,
+            $destination->transports,
+            static fn(array $ids, bool $wasSent) => $notes?->write($ids, $wasSent),
+        );
+        $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
 
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
     }
 
     private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): EventIdStamp
     {
-        $id = EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
+        $id =
+            EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
         $store = function (EventIdStamp $stamp) use ($envelope, $destination, $legacyNote): bool {
             $row = $this->factory->create($stamp->getEventId(), $envelope, $destination);
             $row->legacyNote = $legacyNote;
@@ -139,7 +179,12 @@ class Outbox implements OutboxInterface
         };
         // An id that is taken belongs to an earlier dispatch. This one is another message, and must not be dropped.
         if (!$store($stamp = new EventIdStamp($id)) && !$store($stamp = new EventIdStamp())) {
-            throw new \RuntimeException(sprintf('The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?', $envelope->getMessage()::class));
+            throw new \RuntimeException(
+                sprintf(
+                    'The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?',
+                    $envelope->getMessage()::class,
+                ),
+            );
         }
 
         return $stamp;

@@ -7,7 +7,9 @@ namespace App\Outbox;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
-/** What application code calls to store messages. The container provides Outbox; tests can use Testing\InMemoryOutbox. */
+/**
+ * What application code calls to store messages. The container provides Outbox; tests can use Testing\InMemoryOutbox.
+ */
 interface OutboxInterface
 {
     /**
@@ -15,8 +17,8 @@ interface OutboxInterface
      *
      * @param StampInterface[] $stamps
      * @param string|null      $bus       the id of the bus that handles the message, unless that is the default bus
-     * @param bool             $alsoSends the caller dispatches the envelope after the commit; if it never gets that far,
-     *                                    the cut-over leaves the row to the relay
+     * @param bool             $alsoSends the caller dispatches the envelope after the commit; if it never gets that
+     *                                    far, the cut-over leaves the row to the relay
      *
      * @return Envelope the message with its stamps and its event id, for a dispatch after the commit
      */
@@ -31,11 +33,18 @@ interface OutboxInterface
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of the send instead of throwing it
      * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
-     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and then throw
+     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and
+     *                                       then throw
      *
      * @return T
      */
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
+    public function dualPublish(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed;
 
     /**
      * Runs $work in a transaction. The listed messages that it dispatches are stored, and only the relay sends them.
@@ -46,11 +55,18 @@ interface OutboxInterface
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of sending other messages instead of throwing it
      * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
-     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and then throw
+     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and
+     *                                       then throw
      *
      * @return T
      */
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
+    public function storeOnly(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed;
 
     /**
      * Stands for `$port->$method(...$messages)` inside dualPublish() or storeOnly().
@@ -61,7 +77,8 @@ interface OutboxInterface
     public function publishThrough(string $port, string $method, array $messages): void;
 
     /**
-     * Stands for `$client->$method(...$arguments)`. A scope that lists ClientCall stores the call; elsewhere it is made at once.
+     * Stands for `$client->$method(...$arguments)`. A scope that lists ClientCall stores the call; elsewhere it is made
+     * at once.
      *
      * @param class-string $route the PortRoute through which the relay repeats the call
      */
@@ -76,8 +93,16 @@ interface OutboxInterface
      *
      * @return T
      */
-    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
+    public function transactional(
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed;
 
-    /** Commits and sends what the open scope has done, and lets it go on. Does nothing inside another transaction, scope or inbox. */
+    /**
+     * Commits and sends what the open scope has done, and lets it go on. Does nothing inside another transaction, scope
+     * or inbox.
+     */
     public function commitSoFar(): void;
 }

@@ -22,15 +22,22 @@ final class InboxPurgeCommand extends Command
 
     protected function configure(): void
     {
-        $this
-            ->addOption('days', null, InputOption::VALUE_REQUIRED, 'Days to keep a row after its last delivery')
-            ->addOption('batch-size', null, InputOption::VALUE_REQUIRED, 'Events to delete per statement', '1000');
+        $this->addOption(
+            'days',
+            null,
+            InputOption::VALUE_REQUIRED,
+            'Days to keep a row after its last delivery',
+        )->addOption('batch-size', null, InputOption::VALUE_REQUIRED, 'Events to delete per statement', '1000');
     }
 
     protected function execute(InputInterface $input, OutputInterface $output): int
     {
         if (null === $input->getOption('days')) {
-            throw new InvalidOptionException('--days is required. A copy that arrives after its row is gone is handled again, so give the longest time that a message can wait in a queue, the failure transport included, plus the time of its retries.');
+            throw new InvalidOptionException(
+                '--days is required. ' .
+                    'A copy that arrives after its row is gone is handled again, so give the longest time that a ' .
+                    'message can wait in a queue, the failure transport included, plus the time of its retries.',
+            );
         }
         $days = NumberOption::read($input, 'days', 1, 36500);
         $total = $this->table->purge($days, NumberOption::read($input, 'batch-size', 1, 10000));

@@ -24,9 +24,12 @@ final class RetryFailedCommand extends Command
 
     protected function configure(): void
     {
-        $this
-            ->addArgument('ids', InputArgument::IS_ARRAY, 'Event ids (default: all failed messages)')
-            ->addOption('type', null, InputOption::VALUE_REQUIRED, 'Only messages of this class');
+        $this->addArgument('ids', InputArgument::IS_ARRAY, 'Event ids (default: all failed messages)')->addOption(
+            'type',
+            null,
+            InputOption::VALUE_REQUIRED,
+            'Only messages of this class',
+        );
     }
 
     protected function execute(InputInterface $input, OutputInterface $output): int

@@ -12,7 +12,12 @@ use Symfony\Component\Console\Input\InputInterface;
 use Symfony\Component\Console\Input\InputOption;
 use Symfony\Component\Console\Output\OutputInterface;
 
-#[AsCommand(name: 'app:outbox:rotate', description: 'Creates the next partitions of the outbox, and drops old ones that have only sent messages')]
+#[
+    AsCommand(
+        name: 'app:outbox:rotate',
+        description: 'Creates the next partitions of the outbox, and drops old ones that have only sent messages',
+    ),
+]
 final class RotateCommand extends Command
 {
     private const TABLE = 'outbox';

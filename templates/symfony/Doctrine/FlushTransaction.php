@@ -15,14 +15,18 @@ use Doctrine\ORM\Events;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 
 /**
- * Holds the commit of a flush back until the listeners with #[BeforeCommit] have run. It calls them itself, ahead of all
- * others, so that no error of a listener can leave the transaction open. Without such a listener it does nothing.
+ * Holds the commit of a flush back until the listeners with #[BeforeCommit] have run. It calls them itself, ahead of
+ * all others, so that no error of a listener can leave the transaction open. Without such a listener it does nothing.
  */
-#[Autoconfigure(tags: [
-    ['doctrine.event_listener' => ['event' => Events::onFlush, 'priority' => -1_000_000]],
-    ['doctrine.event_listener' => ['event' => Events::postFlush, 'priority' => 1_000_000]],
-    ['doctrine.event_listener' => ['event' => Events::onClear, 'priority' => 1_000_000]],
-])]
+#[
+    Autoconfigure(
+        tags: [
+            ['doctrine.event_listener' => ['event' => Events::onFlush, 'priority' => -1_000_000]],
+            ['doctrine.event_listener' => ['event' => Events::postFlush, 'priority' => 1_000_000]],
+            ['doctrine.event_listener' => ['event' => Events::onClear, 'priority' => 1_000_000]],
+        ],
+    ),
+]
 final class FlushTransaction
 {
     /** @var list<object>|null */
@@ -33,9 +37,11 @@ final class FlushTransaction
 
     private bool $lackedSavepoints = false;
 
-    public function __construct(private EntityManagerInterface $entityManager, private Transactions $transactions, private Scopes $scopes)
-    {
-    }
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Transactions $transactions,
+        private Scopes $scopes,
+    ) {}
 
     public function onFlush(OnFlushEventArgs $event): void
     {
@@ -66,13 +72,24 @@ final class FlushTransaction
             return;
         }
         $this->isFlushing = false;
-        $this->scopes->runBeforeCommit(Scope::withoutMessages($this->transactions), $notify, fn () => $this->commit(self::managerOf($event)));
+        $this->scopes->runBeforeCommit(
+            Scope::withoutMessages($this->transactions),
+            $notify,
+            fn() => $this->commit(self::managerOf($event)),
+        );
     }
 
-    /** Doctrine has no event for a failed flush. It closes the entity manager, which clears it while it still counts as open. */
+    /**
+     * Doctrine has no event for a failed flush. It closes the entity manager, which clears it while it still counts as
+     * open.
+     */
     public function onClear(OnClearEventArgs $event): void
     {
-        if ($this->isFlushing && $this->isOnOwnConnection($event) && \in_array('close', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function'), true)) {
+        if (
+            $this->isFlushing &&
+            $this->isOnOwnConnection($event) &&
+            \in_array('close', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function'), true)
+        ) {
             $this->isFlushing = false;
             $this->end();
         }
@@ -107,7 +124,10 @@ final class FlushTransaction
         foreach ($events->getListeners(Events::postFlush) as $key => $listener) {
             if (self::isMarked($listener)) {
                 // Early versions of Symfony 5.4 and 6 list a lazy listener under its service id.
-                $events->removeEventListener(Events::postFlush, str_starts_with((string) $key, '_service_') ? substr($key, \strlen('_service_')) : $listener);
+                $events->removeEventListener(
+                    Events::postFlush,
+                    str_starts_with((string) $key, '_service_') ? substr($key, \strlen('_service_')) : $listener,
+                );
                 $taken[] = $listener;
             }
         }
@@ -119,7 +139,10 @@ final class FlushTransaction
     private static function isMarked(object $listener): bool
     {
         foreach ([$listener::class, ...array_values(class_parents($listener))] as $class) {
-            if (method_exists($class, Events::postFlush) && [] !== (new \ReflectionMethod($class, Events::postFlush))->getAttributes(BeforeCommit::class)) {
+            if (
+                method_exists($class, Events::postFlush) &&
+                [] !== (new \ReflectionMethod($class, Events::postFlush))->getAttributes(BeforeCommit::class)
+            ) {
                 return true;
             }
         }

@@ -11,13 +11,11 @@ final class InboxTable
 {
     private const TABLE = 'inbox';
 
-    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql)
-    {
-    }
+    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql) {}
 
     /**
-     * Returns whether this is the first delivery. The primary key decides a race: the second of two deliveries waits here
-     * until the first has committed or rolled back.
+     * Returns whether this is the first delivery. The primary key decides a race: the second of two deliveries waits
+     * here until the first has committed or rolled back.
      */
     public function record(string $eventId, string $consumer, string $type): bool
     {
@@ -27,12 +25,20 @@ final class InboxTable
         $values = [$consumer, substr($this->sql->escape($type), 0, 255)];
         if ($this->sql->isMysql()) {
             // MySQL counts an insert as one row and an update as two.
-            return 1 === (int) $connection->executeStatement("$insert ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = $now", $values);
+            return 1 ===
+                (int) $connection->executeStatement(
+                    "$insert ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = $now",
+                    $values,
+                );
         }
         if (1 === (int) $connection->executeStatement("$insert ON CONFLICT (event_id, consumer) DO NOTHING", $values)) {
             return true;
         }
-        $connection->executeStatement("UPDATE $table SET duplicates = duplicates + 1, last_duplicate_at = $now WHERE event_id = $id AND consumer = ?", [$consumer]);
+        $connection->executeStatement(
+            "UPDATE $table SET duplicates = duplicates + 1, last_duplicate_at = $now
+            WHERE event_id = $id AND consumer = ?",
+            [$consumer],
+        );
 
         return false;
     }
@@ -42,11 +48,14 @@ final class InboxTable
     {
         $connection = $this->entityManager->getConnection();
         $isOld = "COALESCE(last_duplicate_at, processed_at) < {$this->now(-$days * 86400)}";
+        $select = "SELECT {$this->sql->hex('event_id')} FROM {$this->table()} WHERE $isOld";
         [$total, $rest] = [0, ''];
         // No index has the time, so each batch continues along the primary key.
-        while ($ids = $connection->fetchFirstColumn("SELECT {$this->sql->hex('event_id')} FROM {$this->table()} WHERE $isOld $rest ORDER BY event_id LIMIT $batchSize")) {
+        while ($ids = $connection->fetchFirstColumn("$select $rest ORDER BY event_id LIMIT $batchSize")) {
             $ids = array_map([EventId::class, 'fromHex'], $ids);
-            $total += (int) $connection->executeStatement("DELETE FROM {$this->table()} WHERE event_id IN ({$this->sql->ids($ids)}) AND $isOld");
+            $total += (int) $connection->executeStatement(
+                "DELETE FROM {$this->table()} WHERE event_id IN ({$this->sql->ids($ids)}) AND $isOld",
+            );
             $rest = "AND event_id > {$this->sql->id(end($ids))}";
         }
 
@@ -56,7 +65,12 @@ final class InboxTable
     /** @return array<string, int> by consumer */
     public function countDuplicates(): array
     {
-        return array_map('intval', $this->entityManager->getConnection()->fetchAllKeyValue("SELECT consumer, SUM(duplicates) FROM {$this->table()} GROUP BY consumer"));
+        return array_map(
+            'intval',
+            $this->entityManager
+                ->getConnection()
+                ->fetchAllKeyValue("SELECT consumer, SUM(duplicates) FROM {$this->table()} GROUP BY consumer"),
+        );
     }
 
     private function now(int $plusSeconds = 0): string

@@ -20,18 +20,29 @@ final class PartitionedSchema
         $name = str_replace('"', '', \is_string($asset) ? $asset : $asset->getName());
         $table = preg_quote(preg_replace('/^.*\./', '', self::TABLE), '/');
 
-        return 1 !== preg_match('/^partman\.|(^|\.)'.$table.'_(p\d{8}|default|template)$/D', $name);
+        return 1 !== preg_match('/^partman\.|(^|\.)' . $table . '_(p\d{8}|default|template)$/D', $name);
     }
 
-    /** Many versions of DBAL 3 and 4 do not see a partitioned table. A database without the table still gets a plain one. */
+    /**
+     * Many versions of DBAL 3 and 4 do not see a partitioned table. A database without the table still gets a plain
+     * one.
+     */
     public function postGenerateSchema(GenerateSchemaEventArgs $event): void
     {
         $sql = new Sql($event->getEntityManager());
         $connection = $event->getEntityManager()->getConnection();
-        if (!$sql->isPostgresql() || !$event->getSchema()->hasTable(self::TABLE) || !method_exists($connection, 'createSchemaManager')) {
+        if (
+            !$sql->isPostgresql() ||
+            !$event->getSchema()->hasTable(self::TABLE) ||
+            !method_exists($connection, 'createSchemaManager')
+        ) {
             return;
         }
-        $isPartitioned = 'p' === $connection->fetchOne('SELECT relkind FROM pg_class WHERE oid = to_regclass(?)', [$sql->table(self::TABLE)]);
+        $isPartitioned =
+            'p' ===
+            $connection->fetchOne('SELECT relkind FROM pg_class WHERE oid = to_regclass(?)', [
+                $sql->table(self::TABLE),
+            ]);
         if ($isPartitioned && [] === $connection->createSchemaManager()->listTableColumns(self::TABLE)) {
             $event->getSchema()->dropTable(self::TABLE);
         }

@@ -7,14 +7,14 @@ namespace App\Outbox\Doctrine;
 use App\Outbox\EventId;
 use Doctrine\ORM\EntityManagerInterface;
 
-/** The SQL that differs between PostgreSQL, MySQL or MariaDB, and SQLite. Times come from the database's clock, in UTC. */
+/**
+ * The SQL that differs between PostgreSQL, MySQL or MariaDB, and SQLite. Times come from the database's clock, in UTC.
+ */
 final class Sql
 {
     private ?string $dialect = null;
 
-    public function __construct(private EntityManagerInterface $entityManager)
-    {
-    }
+    public function __construct(private EntityManagerInterface $entityManager) {}
 
     public function isMysql(): bool
     {
@@ -31,7 +31,7 @@ final class Sql
     {
         $quote = $this->isMysql() ? '`' : '"';
 
-        return $quote.str_replace('.', "$quote.$quote", $name).$quote;
+        return $quote . str_replace('.', "$quote.$quote", $name) . $quote;
     }
 
     /** Returns a literal, because DBAL 2, 3 and 4 bind binary values differently. */
@@ -39,7 +39,7 @@ final class Sql
     {
         $uuid = EventId::parse($uuid) ?? throw new \InvalidArgumentException(sprintf('"%s" is not a UUID.', $uuid));
 
-        return $this->isPostgresql() ? "'$uuid'" : "X'".str_replace('-', '', $uuid)."'";
+        return $this->isPostgresql() ? "'$uuid'" : "X'" . str_replace('-', '', $uuid) . "'";
     }
 
     /** @param string[] $uuids */
@@ -59,7 +59,8 @@ final class Sql
     {
         return match ($this->dialect()) {
             // COALESCE gives the epoch the column's type, with or without a zone, so the session's zone never matters.
-            'postgresql' => "(COALESCE((NULL::{$this->table($table)}).$column, '1970-01-01 00:00:00+00') + (floor(extract(epoch FROM statement_timestamp())) + $plusSeconds) * interval '1 second')",
+            'postgresql' => "(COALESCE((NULL::{$this->table($table)}).$column, '1970-01-01 00:00:00+00')
+                + (floor(extract(epoch FROM statement_timestamp())) + $plusSeconds) * interval '1 second')",
             'mysql' => "(UTC_TIMESTAMP() + INTERVAL $plusSeconds SECOND)",
             'sqlite' => "datetime('now', '$plusSeconds seconds')",
         };
@@ -67,7 +68,7 @@ final class Sql
 
     public function time(\DateTimeInterface $time): string
     {
-        return "'".gmdate('Y-m-d H:i:s', $time->getTimestamp()).($this->isPostgresql() ? "+00'" : "'");
+        return "'" . gmdate('Y-m-d H:i:s', $time->getTimestamp()) . ($this->isPostgresql() ? "+00'" : "'");
     }
 
     public function secondsSince(string $column): string
@@ -86,8 +87,11 @@ final class Sql
     public function withStoredAt(): string
     {
         return match ($this->dialect()) {
-            'postgresql' => "CAST('{\"storedAt\":' || CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint) || ',' || substr(?, 2) AS json)",
-            'mysql' => "CONCAT('{\"storedAt\":', TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)), ',', SUBSTRING(?, 2))",
+            'postgresql' => "CAST('{\"storedAt\":'
+                || CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)
+                || ',' || substr(?, 2) AS json)",
+            'mysql' => "CONCAT('{\"storedAt\":',
+                TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)), ',', SUBSTRING(?, 2))",
             'sqlite' => '?',
         };
     }
@@ -101,7 +105,11 @@ final class Sql
     public function escape(string $text): string
     {
         return $this->isMysql()
-            ? preg_replace_callback('/[^\x00-\x7F]+/', static fn (array $match): string => trim(json_encode($match[0], \JSON_INVALID_UTF8_SUBSTITUTE), '"'), $text)
+            ? preg_replace_callback(
+                '/[^\x00-\x7F]+/',
+                static fn(array $match): string => trim(json_encode($match[0], \JSON_INVALID_UTF8_SUBSTITUTE), '"'),
+                $text,
+            )
             : $text;
     }
 
@@ -117,9 +125,15 @@ final class Sql
             // The names of the platform classes changed in DBAL 3 and 4.
             $platform = $this->entityManager->getConnection()->getDatabasePlatform();
             $names = strtolower(implode(' ', [$platform::class, ...array_values(class_parents($platform))]));
-            $this->dialect = 1 === preg_match('/postgresql|mysql|sqlite/', $names, $match)
-                ? $match[0]
-                : throw new \LogicException(sprintf('The outbox runs on PostgreSQL, MySQL, MariaDB and SQLite, not on "%s".', $platform::class));
+            $this->dialect =
+                1 === preg_match('/postgresql|mysql|sqlite/', $names, $match)
+                    ? $match[0]
+                    : throw new \LogicException(
+                        sprintf(
+                            'The outbox runs on PostgreSQL, MySQL, MariaDB and SQLite, not on "%s".',
+                            $platform::class,
+                        ),
+                    );
         }
 
         return $this->dialect;

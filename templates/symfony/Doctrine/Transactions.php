@@ -27,9 +27,7 @@ final class Transactions
     /** Whether the entity manager takes rolled-back changes for saved, or would save changes whose message is gone. */
     private bool $isStale = false;
 
-    public function __construct(private EntityManagerInterface $entityManager)
-    {
-    }
+    public function __construct(private EntityManagerInterface $entityManager) {}
 
     /** Returns the nesting level; 0 outside a transaction. */
     public function level(): int
@@ -44,7 +42,9 @@ final class Transactions
         if ($connection->isTransactionActive()) {
             return false;
         }
-        $native = method_exists($connection, 'getNativeConnection') ? $connection->getNativeConnection() : $connection->getWrappedConnection();
+        $native = method_exists($connection, 'getNativeConnection')
+            ? $connection->getNativeConnection()
+            : $connection->getWrappedConnection();
 
         return !($native instanceof \PDO && $native->inTransaction());
     }
@@ -55,7 +55,8 @@ final class Transactions
      * @template T
      *
      * @param callable(): T $work
-     * @param bool          $ownsEntities  no caller holds an entity, so a rollback may clear the entity manager and need not close it
+     * @param bool          $ownsEntities  no caller holds an entity, so a rollback may clear the entity manager and
+     *                                     need not close it
      * @param bool          $readCommitted the level of a new transaction on MySQL; an open one keeps its own
      *
      * @return T
@@ -70,7 +71,9 @@ final class Transactions
         }
         $this->ownerDepth = $this->ownerDepth ?: ($ownsEntities ? $this->depth : 0);
         try {
-            return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work, $readCommitted);
+            return $connection->isTransactionActive()
+                ? $this->inSavepoint($connection, $work)
+                : $this->inTransaction($connection, $work, $readCommitted);
         } catch (\Throwable $error) {
             $this->isStale = $this->writes > max($writes, $this->committedWrites) || $this->isStale;
             if ($this->isStale && $this->ownerDepth === $this->depth) {
@@ -110,7 +113,8 @@ final class Transactions
             $afterCommit();
         } finally {
             $this->rollBack();
-            ($this->begin = $begin)();
+            $this->begin = $begin;
+            $begin();
             $connection->createSavepoint('outbox_1');
         }
     }
@@ -142,16 +146,22 @@ final class Transactions
     public function cover(object $transport): bool
     {
         // Messenger has no accessor for either connection.
-        $queue = $transport instanceof DoctrineTransport ? get_mangled_object_vars($transport)["\0".DoctrineTransport::class."\0connection"] ?? null : null;
+        $queue =
+            $transport instanceof DoctrineTransport
+                ? get_mangled_object_vars($transport)["\0" . DoctrineTransport::class . "\0connection"] ?? null
+                : null;
 
-        return \is_object($queue) && \in_array($this->entityManager->getConnection(), get_mangled_object_vars($queue), true);
+        return \is_object($queue) &&
+            \in_array($this->entityManager->getConnection(), get_mangled_object_vars($queue), true);
     }
 
     /** @internal counts the flushes that write */
     public function onFlush(): void
     {
         if ($this->isStale) {
-            throw new \LogicException('Cannot flush: an outbox scope was rolled back, and the entity manager still has its changes.');
+            throw new \LogicException(
+                'Cannot flush: an outbox scope was rolled back, and the entity manager still has its changes.',
+            );
         }
         if (self::hasScheduledWrites($this->entityManager)) {
             ++$this->writes;
@@ -163,11 +173,17 @@ final class Transactions
     {
         $unit = $entityManager->getUnitOfWork();
 
-        return $unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
-            || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions();
+        return $unit->getScheduledEntityInsertions() ||
+            $unit->getScheduledEntityUpdates() ||
+            $unit->getScheduledEntityDeletions() ||
+            $unit->getScheduledCollectionUpdates() ||
+            $unit->getScheduledCollectionDeletions();
     }
 
-    /** Returns whether they were off. Before DBAL 4, which dropped getEventManager(), a nested rollback then spoils the whole transaction. */
+    /**
+     * Returns whether they were off. Before DBAL 4, which dropped getEventManager(), a nested rollback then spoils the
+     * whole transaction.
+     */
     public function enableSavepoints(): bool
     {
         $connection = $this->entityManager->getConnection();
@@ -192,7 +208,8 @@ final class Transactions
         };
         try {
             ($this->begin)();
-            // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE fails.
+            // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE
+            // fails.
             $result = $this->inSavepoint($connection, $work);
             $connection->commit();
 
@@ -212,12 +229,14 @@ final class Transactions
     private function inSavepoint(Connection $connection, callable $work): mixed
     {
         $level = $connection->getTransactionNestingLevel();
-        $savepoint = 'outbox_'.$this->depth;
+        $savepoint = 'outbox_' . $this->depth;
         $connection->createSavepoint($savepoint);
         try {
             $result = $work();
             if ($connection->getTransactionNestingLevel() !== $level) {
-                throw new \LogicException('The work of an outbox scope or inbox must end each transaction that it begins, and no other.');
+                throw new \LogicException(
+                    'The work of an outbox scope or inbox must end each transaction that it begins, and no other.',
+                );
             }
             $connection->releaseSavepoint($savepoint);
 
@@ -242,7 +261,8 @@ final class Transactions
             try {
                 $connection->rollBack();
             } catch (\Throwable) {
-                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error. Its name depends on the version.
+                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error. Its name depends on
+                // the version.
                 $connection->rollbackSavepoint($savepoint);
                 $connection->createSavepoint("DOCTRINE2_SAVEPOINT_$current");
                 $connection->createSavepoint("DOCTRINE_$current");

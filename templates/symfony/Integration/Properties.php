@@ -9,7 +9,9 @@ final class Properties
 {
     public static function get(?object $object, string $name): mixed
     {
-        return null === $object ? null : \Closure::bind(static fn (): mixed => $object->$name, null, self::ownerOf($object::class, $name))();
+        return null === $object
+            ? null
+            : \Closure::bind(static fn(): mixed => $object->$name, null, self::ownerOf($object::class, $name))();
     }
 
     /**
@@ -24,7 +26,7 @@ final class Properties
     {
         $object = (new \ReflectionClass($class))->newInstanceWithoutConstructor();
         foreach ($values as $name => $value) {
-            \Closure::bind(static fn (): mixed => $object->$name = $value, null, self::ownerOf($class, $name))();
+            \Closure::bind(static fn(): mixed => ($object->$name = $value), null, self::ownerOf($class, $name))();
         }
 
         return $object;

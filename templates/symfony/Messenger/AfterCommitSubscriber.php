@@ -14,14 +14,14 @@ use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 /** Sends the messages of scopes that ran inside a caller's transaction, once that has ended, and notes the sends. */
 final class AfterCommitSubscriber implements EventSubscriberInterface
 {
-    public function __construct(private Scopes $scopes, private LegacySends $legacySends)
-    {
-    }
+    public function __construct(private Scopes $scopes, private LegacySends $legacySends) {}
 
     public static function getSubscribedEvents(): array
     {
-        return array_fill_keys(['kernel.response', WorkerMessageHandledEvent::class, WorkerMessageFailedEvent::class], ['sendCommitted', -1024])
-            + array_fill_keys(['kernel.terminate', 'console.terminate', WorkerRunningEvent::class], ['finish', -1024]);
+        return array_fill_keys(
+            ['kernel.response', WorkerMessageHandledEvent::class, WorkerMessageFailedEvent::class],
+            ['sendCommitted', -1024],
+        ) + array_fill_keys(['kernel.terminate', 'console.terminate', WorkerRunningEvent::class], ['finish', -1024]);
     }
 
     public function sendCommitted(): void

@@ -10,9 +10,7 @@ use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 /** @internal stands in for a transport while a scope is open, or for a stored envelope */
 final class CapturingSender implements SenderInterface
 {
-    private function __construct(private \Closure $capture, public SenderInterface $transport)
-    {
-    }
+    private function __construct(private \Closure $capture, public SenderInterface $transport) {}
 
     /** @param \Closure(Envelope): Envelope $capture */
     public static function create(SenderInterface $transport, \Closure $capture): self

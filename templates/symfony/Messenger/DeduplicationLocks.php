@@ -12,14 +12,16 @@ use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 
 /**
- * From Symfony 7.3, a dispatch with a DeduplicateStamp takes a lock that only the message's receipt releases. Until then
- * Messenger drops every message with that key, so the lock of a message that is rolled back has to be released here.
+ * From Symfony 7.3, a dispatch with a DeduplicateStamp takes a lock that only the message's receipt releases. Until
+ * then Messenger drops every message with that key, so the lock of a message that is rolled back has to be released
+ * here.
  */
 final class DeduplicationLocks
 {
-    public function __construct(private ?ContainerInterface $outboxDeduplication = null, private ?LoggerInterface $logger = null)
-    {
-    }
+    public function __construct(
+        private ?ContainerInterface $outboxDeduplication = null,
+        private ?LoggerInterface $logger = null,
+    ) {}
 
     public static function areTakenBy(Envelope $envelope): bool
     {
@@ -31,10 +33,16 @@ final class DeduplicationLocks
         try {
             if ($this->outboxDeduplication?->has('middleware')) {
                 // Only the middleware knows the lock's store. With an empty stack, no handler gets the message.
-                $this->outboxDeduplication->get('middleware')->handle($envelope->with(new ReceivedStamp('outbox')), new StackMiddleware());
+                $this->outboxDeduplication
+                    ->get('middleware')
+                    ->handle($envelope->with(new ReceivedStamp('outbox')), new StackMiddleware());
             }
         } catch (\Throwable $error) {
-            $this->logger?->error('Could not release the deduplication lock of {class} after a rollback: {error}', ['class' => get_debug_type($envelope->getMessage()), 'error' => $error->getMessage(), 'exception' => $error]);
+            $this->logger?->error('Could not release the deduplication lock of {class} after a rollback: {error}', [
+                'class' => get_debug_type($envelope->getMessage()),
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
         }
     }
 }

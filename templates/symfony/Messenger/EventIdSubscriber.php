@@ -15,12 +15,13 @@ use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 /** Gives each message that leaves the process an event id. Without one, an inbox cannot recognise a redelivery. */
 final class EventIdSubscriber implements EventSubscriberInterface
 {
-    /** Transports whose consumers cannot load EventIdStamp, and would reject a message with it. Stored messages keep theirs. */
+    /**
+     * Transports whose consumers cannot load EventIdStamp, and would reject a message with it. Stored messages keep
+     * theirs.
+     */
     private const SKIPPED_TRANSPORTS = [];
 
-    public function __construct(private SendersLocatorInterface $outboxSenders)
-    {
-    }
+    public function __construct(private SendersLocatorInterface $outboxSenders) {}
 
     public static function getSubscribedEvents(): array
     {
@@ -42,7 +43,7 @@ final class EventIdSubscriber implements EventSubscriberInterface
             if (\in_array($name, self::SKIPPED_TRANSPORTS, true)) {
                 return false;
             }
-            $leaves = $leaves || !$sender instanceof SyncTransport;
+            $leaves = $leaves || !($sender instanceof SyncTransport);
         }
 
         return $leaves;

@@ -10,7 +10,9 @@ use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 
-/** Decorates `dispatch_after_current_bus`, which every bus runs outside `doctrine_transaction`. No bus has to list it. */
+/**
+ * Decorates `dispatch_after_current_bus`, which every bus runs outside `doctrine_transaction`. No bus has to list it.
+ */
 final class OutboxMiddleware implements MiddlewareInterface
 {
     public function __construct(
@@ -18,8 +20,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         private Transports $transports,
         private ReceivedEventIds $receivedIds,
         private ?MiddlewareInterface $inner = null,
-    ) {
-    }
+    ) {}
 
     public function handle(Envelope $envelope, StackInterface $stack): Envelope
     {
@@ -31,13 +32,19 @@ final class OutboxMiddleware implements MiddlewareInterface
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }
         try {
-            return $this->receivedIds->during($envelope, fn (): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack));
+            return $this->receivedIds->during(
+                $envelope,
+                fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack),
+            );
         } finally {
             $this->scopes->sendCommitted();
         }
     }
 
-    /** Messenger would hold such a message until the scope has ended, too late to store it. The scope delays the send instead. */
+    /**
+     * Messenger would hold such a message until the scope has ended, too late to store it. The scope delays the send
+     * instead.
+     */
     private function wouldLeaveScope(Envelope $envelope): bool
     {
         if (null === $envelope->last(DispatchAfterCurrentBusStamp::class) || !$this->scopes->isOpen()) {

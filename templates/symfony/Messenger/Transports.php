@@ -13,13 +13,14 @@ use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 /** Messenger's routing and transports. The names of the arguments select the services: see config/packages. */
 final class Transports
 {
-    public function __construct(private SendersLocatorInterface $outboxSenders, private ContainerInterface $outboxReceivers)
-    {
-    }
+    public function __construct(
+        private SendersLocatorInterface $outboxSenders,
+        private ContainerInterface $outboxReceivers,
+    ) {}
 
     /**
-     * Returns the transports that the relay has to send an envelope to. `sync://` counts only if there is no other, as in
-     * development.
+     * Returns the transports that the relay has to send an envelope to. `sync://` counts only if there is no other, as
+     * in development.
      *
      * @return list<string>
      */
@@ -40,9 +41,13 @@ final class Transports
     /** Finds a transport by name. The routing may also name a service that only sends. */
     public function get(string $name, Envelope $envelope): SenderInterface
     {
-        $sender = $this->outboxReceivers->has($name) ? $this->outboxReceivers->get($name) : $this->routed($envelope)[$name] ?? null;
+        $sender = $this->outboxReceivers->has($name)
+            ? $this->outboxReceivers->get($name)
+            : $this->routed($envelope)[$name] ?? null;
 
-        return $sender instanceof SenderInterface ? $sender : throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
+        return $sender instanceof SenderInterface
+            ? $sender
+            : throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
     }
 
     /** @return array<string, SenderInterface> */
@@ -58,6 +63,6 @@ final class Transports
 
     private static function brokers(array $senders): array
     {
-        return array_filter($senders, static fn (SenderInterface $sender): bool => !$sender instanceof SyncTransport);
+        return array_filter($senders, static fn(SenderInterface $sender): bool => !($sender instanceof SyncTransport));
     }
 }

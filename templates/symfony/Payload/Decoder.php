@@ -18,7 +18,9 @@ final class Decoder
         }
         $own = isset($data['@class']) ? [$data['@class']] : [];
 
-        return array_values(array_unique(array_merge($own, ...array_map([self::class, 'classesIn'], array_values($data)))));
+        return array_values(
+            array_unique(array_merge($own, ...array_map([self::class, 'classesIn'], array_values($data)))),
+        );
     }
 
     public static function decode(mixed $data): mixed
@@ -28,7 +30,8 @@ final class Decoder
             isset($data['@serialized']) => self::unserialize(self::bytes($data['@serialized'])),
             isset($data['@class']) => self::object($data['@class'], $data),
             isset($data['@base64']) => self::bytes($data['@base64']),
-            isset($data['@float']) => ['INF' => \INF, '-INF' => -\INF, 'NAN' => \NAN][$data['@float']] ?? (float) $data['@float'],
+            isset($data['@float']) => ['INF' => \INF, '-INF' => -\INF, 'NAN' => \NAN][$data['@float']] ??
+                (float) $data['@float'],
             isset($data['@pairs']) => array_column(self::decode($data['@pairs']), 1, 0),
             default => self::entries($data),
         };
@@ -48,13 +51,13 @@ final class Decoder
             sort($keys, \SORT_STRING);
         }
 
-        return array_combine($keys, array_map(static fn (int|string $key): mixed => self::decode($data[$key]), $keys));
+        return array_combine($keys, array_map(static fn(int|string $key): mixed => self::decode($data[$key]), $keys));
     }
 
     private static function object(string $class, array $data): object
     {
         if (isset($data['@case']) && is_a($class, \UnitEnum::class, true)) {
-            return \constant($class.'::'.$data['@case']);
+            return \constant($class . '::' . $data['@case']);
         }
         if (isset($data['@date']) && is_a($class, \DateTimeInterface::class, true)) {
             return (new $class($data['@date']))->setTimezone(new \DateTimeZone($data['@zone']));
@@ -77,15 +80,25 @@ final class Decoder
                 if ($property->class === $owner->name && !$property->isStatic() && \array_key_exists($name, $data)) {
                     $value = self::decode($data[$name]);
                     // Only the class that declares a readonly property may set it.
-                    \Closure::bind(static function () use ($object, $name, $value): void {
-                        $object->$name = $value;
-                    }, null, $owner->name)();
+                    \Closure::bind(
+                        static function () use ($object, $name, $value): void {
+                            $object->$name = $value;
+                        },
+                        null,
+                        $owner->name,
+                    )();
                     unset($data[$name]);
                 }
             }
         }
         if ([] !== $data) {
-            throw new \UnexpectedValueException(sprintf('"%s" has no property "%s". Has the class changed since the message was stored?', $class->name, array_key_first($data)));
+            throw new \UnexpectedValueException(
+                sprintf(
+                    '"%s" has no property "%s". Has the class changed since the message was stored?',
+                    $class->name,
+                    array_key_first($data),
+                ),
+            );
         }
 
         return $object;
@@ -95,7 +108,9 @@ final class Decoder
     {
         $object = @unserialize($serialized, ['allowed_classes' => self::serializedClasses($serialized)]);
 
-        return \is_object($object) ? $object : throw new \UnexpectedValueException('The payload has an invalid serialized object.');
+        return \is_object($object)
+            ? $object
+            : throw new \UnexpectedValueException('The payload has an invalid serialized object.');
     }
 
     /** @return list<string> */
@@ -103,7 +118,12 @@ final class Decoder
     {
         $classes = [];
         // Strings are skipped by their length, so that text which looks like an object is not taken for one.
-        for ($at = 0; $at < \strlen($serialized) && 1 === preg_match('/([sOC]):(\d{1,10}):"/', $serialized, $match, \PREG_OFFSET_CAPTURE, $at);) {
+        for (
+            $at = 0;
+            $at < \strlen($serialized) &&
+            1 === preg_match('/([sOC]):(\d{1,10}):"/', $serialized, $match, \PREG_OFFSET_CAPTURE, $at);
+
+        ) {
             $start = $match[0][1] + \strlen($match[0][0]);
             $at = $start + (int) $match[2][0];
             if ('s' !== $match[1][0]) {

@@ -7,8 +7,8 @@ namespace App\Outbox\Payload;
 use Symfony\Component\Uid\AbstractUid;
 
 /**
- * Turns an object into JSON data that a person can read and that survives a JSON column, which may reorder keys, reformat
- * numbers and refuse NUL. Keys that start with `@` say what JSON cannot.
+ * Turns an object into JSON data that a person can read and that survives a JSON column, which may reorder keys,
+ * reformat numbers and refuse NUL. Keys that start with `@` say what JSON cannot.
  */
 final class Encoder
 {
@@ -19,18 +19,24 @@ final class Encoder
         $data = self::value($object, new \SplObjectStorage());
 
         // PHP's own format keeps what the readable one cannot, such as cycles. `@preview` is only for people.
-        return self::survives($data, $serialized) ? $data : ['@serialized' => base64_encode($serialized), '@preview' => $data];
+        return self::survives($data, $serialized)
+            ? $data
+            : ['@serialized' => base64_encode($serialized), '@preview' => $data];
     }
 
     public static function toJson(array $data): string
     {
-        return json_encode($data, \JSON_THROW_ON_ERROR | \JSON_UNESCAPED_UNICODE | \JSON_UNESCAPED_SLASHES | \JSON_PRESERVE_ZERO_FRACTION);
+        return json_encode(
+            $data,
+            \JSON_THROW_ON_ERROR | \JSON_UNESCAPED_UNICODE | \JSON_UNESCAPED_SLASHES | \JSON_PRESERVE_ZERO_FRACTION,
+        );
     }
 
     private static function survives(array $data, string $serialized): bool
     {
         try {
-            return serialize(Decoder::decode(json_decode(self::toJson($data), true, 512, \JSON_THROW_ON_ERROR))) === $serialized;
+            return serialize(Decoder::decode(json_decode(self::toJson($data), true, 512, \JSON_THROW_ON_ERROR))) ===
+                $serialized;
         } catch (\Throwable) {
             return false;
         }
@@ -63,14 +69,19 @@ final class Encoder
 
     private static function entries(array $array, \SplObjectStorage $seen, int $depth): array
     {
-        $entries = array_map(static fn (mixed $item): mixed => self::value($item, $seen, $depth + 1), $array);
+        $entries = array_map(static fn(mixed $item): mixed => self::value($item, $seen, $depth + 1), $array);
         $keys = array_keys($array);
         if ($keys === array_keys($keys)) {
             return $entries;
         }
         foreach ($keys as $key) {
             if (!self::isKey((string) $key)) {
-                return ['@pairs' => array_map(static fn (int|string $key): array => [self::value($key, $seen), $entries[$key]], $keys)];
+                return [
+                    '@pairs' => array_map(
+                        static fn(int|string $key): array => [self::value($key, $seen), $entries[$key]],
+                        $keys,
+                    ),
+                ];
             }
         }
         $sorted = $keys;
@@ -90,19 +101,34 @@ final class Encoder
 
         return match (true) {
             $object instanceof \UnitEnum => $class + ['@case' => $object->name],
-            $object instanceof \DateTimeInterface => $class + ['@date' => $object->format('Y-m-d\TH:i:s.uP'), '@zone' => $object->getTimezone()->getName()],
+            $object instanceof \DateTimeInterface => $class + [
+                '@date' => $object->format('Y-m-d\TH:i:s.uP'),
+                '@zone' => $object->getTimezone()->getName(),
+            ],
             $object instanceof AbstractUid => $class + ['@uid' => (string) $object],
-            $object instanceof \Ramsey\Uuid\UuidInterface => ['@serialized' => base64_encode(serialize($object)), '@preview' => $object->toString()],
-            isset($seen[$object]) => '(the same '.$object::class.')',
+            $object instanceof \Ramsey\Uuid\UuidInterface => [
+                '@serialized' => base64_encode(serialize($object)),
+                '@preview' => $object->toString(),
+            ],
+            isset($seen[$object]) => '(the same ' . $object::class . ')',
             self::isPlain($object) => $class + self::properties($object, $seen, $depth),
-            default => ['@serialized' => base64_encode(serialize($object)), '@preview' => $class + self::properties($object, $seen, $depth)],
+            default => [
+                '@serialized' => base64_encode(serialize($object)),
+                '@preview' => $class + self::properties($object, $seen, $depth),
+            ],
         };
     }
 
     /** Whether its properties are all there is to an object. */
     private static function isPlain(object $object): bool
     {
-        if ($object instanceof \Serializable || array_filter(['__serialize', '__unserialize', '__sleep', '__wakeup'], static fn (string $hook): bool => method_exists($object, $hook))) {
+        if (
+            $object instanceof \Serializable ||
+            array_filter(
+                ['__serialize', '__unserialize', '__sleep', '__wakeup'],
+                static fn(string $hook): bool => method_exists($object, $hook),
+            )
+        ) {
             return false;
         }
         for ($class = new \ReflectionClass($object); $class; $class = $class->getParentClass()) {
@@ -135,7 +161,7 @@ final class Encoder
         $kept = method_exists($object, '__sleep') ? $object->__sleep() : null;
         $names = [];
         foreach (array_keys($all) as $mangled) {
-            $name = substr(strrchr("\0".$mangled, "\0"), 1);
+            $name = substr(strrchr("\0" . $mangled, "\0"), 1);
             if (self::isKey($name) && (null === $kept || array_intersect([$name, $mangled], $kept))) {
                 $names[$name] = $mangled;
             }

@@ -11,8 +11,8 @@ use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /**
  * Makes a send through Messenger's AMQP transport fail unless RabbitMQ has confirmed that very message. By itself the
- * transport waits only with the option `confirm_timeout`, takes a late confirm for that of the next message, and in many
- * versions ignores a refusal. It has no API for any of this, so the relay gives it a connection of its own.
+ * transport waits only with the option `confirm_timeout`, takes a late confirm for that of the next message, and in
+ * many versions ignores a refusal. It has no API for any of this, so the relay gives it a connection of its own.
  */
 final class AmqpConfirms
 {
@@ -33,7 +33,10 @@ final class AmqpConfirms
         if ($sender instanceof AmqpTransport) {
             return $sender;
         }
-        $inner = array_filter(get_mangled_object_vars($sender), static fn (mixed $value): bool => $value instanceof SenderInterface);
+        $inner = array_filter(
+            get_mangled_object_vars($sender),
+            static fn(mixed $value): bool => $value instanceof SenderInterface,
+        );
 
         return 1 === \count($inner) && $depth < 5 ? self::findTransport(reset($inner), $depth + 1) : null;
     }
@@ -75,22 +78,36 @@ final class AmqpConfirms
     private static function replaceConnection(AmqpTransport $transport): Connection
     {
         try {
-            $old = \Closure::bind(fn (): Connection => $this->connection, $transport, AmqpTransport::class)();
-            $read = fn (): array => [$this->connectionOptions, $this->exchangeOptions, $this->queuesOptions, $this->amqpFactory];
+            $old = \Closure::bind(fn(): Connection => $this->connection, $transport, AmqpTransport::class)();
+            $read = fn(): array => [
+                $this->connectionOptions,
+                $this->exchangeOptions,
+                $this->queuesOptions,
+                $this->amqpFactory,
+            ];
             [$options, $exchange, $queues, $factory] = \Closure::bind($read, $old, Connection::class)();
-            $options['confirm_timeout'] = ($options['confirm_timeout'] ?? '') ?: self::CONFIRM_TIMEOUT_IN_SECONDS;
+            $options['confirm_timeout'] = $options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS;
             // Closing a connection waits for the broker, and a persistent one would not be closed at all.
             $options['rpc_timeout'] ??= self::RPC_TIMEOUT_IN_SECONDS;
             unset($options['persistent']);
             $connection = new Connection($options, $exchange, $queues, $factory);
-            \Closure::bind(function () use ($connection): void {
-                $this->connection = $connection;
-                unset($this->sender, $this->receiver);
-            }, $transport, AmqpTransport::class)();
+            \Closure::bind(
+                function () use ($connection): void {
+                    $this->connection = $connection;
+                    unset($this->sender, $this->receiver);
+                },
+                $transport,
+                AmqpTransport::class,
+            )();
 
             return $connection;
         } catch (\Error $error) {
-            throw new TransportException('Nothing is sent, because publisher confirms cannot be turned on with this version of Messenger. Run "outboxify update" with its latest release.', 0, $error);
+            throw new TransportException(
+                'Nothing is sent, because publisher confirms cannot be turned on with this version of ' .
+                    'Messenger. Run "outboxify update" with its latest release.',
+                0,
+                $error,
+            );
         }
     }
 }

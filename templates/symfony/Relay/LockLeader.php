@@ -32,8 +32,7 @@ final class LockLeader implements Leader
         private Sql $sql,
         private Transactions $transactions,
         private ?LoggerInterface $logger = null,
-    ) {
-    }
+    ) {}
 
     public function prepare(RelayOptions $options): void
     {
@@ -53,7 +52,9 @@ final class LockLeader implements Leader
             $this->logger?->notice($led ? 'This relay no longer leads.' : 'This relay leads.');
         }
         if ($this->leads) {
-            $statement = $this->sql->isMysql() ? 'SET SESSION wait_timeout = %d' : "SET LOCAL idle_in_transaction_session_timeout = '%ds'";
+            $statement = $this->sql->isMysql()
+                ? 'SET SESSION wait_timeout = %d'
+                : "SET LOCAL idle_in_transaction_session_timeout = '%ds'";
             $this->entityManager->getConnection()->executeStatement(sprintf($statement, self::SILENCE_IN_SECONDS));
         }
 
@@ -74,10 +75,13 @@ final class LockLeader implements Leader
     {
         try {
             if ($this->leads) {
-                $this->transactions->run(fn () => $this->lock->release());
+                $this->transactions->run(fn() => $this->lock->release());
             }
         } catch (\Exception $error) {
-            $this->logger?->warning('Cannot give up the lead; it ends with its lease: {error}', ['error' => $error->getMessage(), 'exception' => $error]);
+            $this->logger?->warning('Cannot give up the lead; it ends with its lease: {error}', [
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
         }
     }
 
@@ -97,7 +101,9 @@ final class LockLeader implements Leader
             if ('on' === $this->options->leader) {
                 throw $cause;
             }
-            $this->logger?->error('Cannot tell which relay leads, so this one waits: {error}', ['error' => $cause->getMessage()]);
+            $this->logger?->error('Cannot tell which relay leads, so this one waits: {error}', [
+                'error' => $cause->getMessage(),
+            ]);
             // phpredis may never reconnect by itself.
             $this->lock = $this->createLock();
 
@@ -108,9 +114,17 @@ final class LockLeader implements Leader
     private function createLock(): LockInterface
     {
         $lease = $this->options->leaderLeaseMs / 1000;
-        $store = 'on' === $this->options->leader
-            ? OutboxLockStore::create($this->entityManager->getConnection(), $this->sql, $lease)
-            : new RedisStore(RedisAdapter::createConnection($this->options->leaderUrl, ['lazy' => true, 'timeout' => $lease / 2, 'read_timeout' => $lease / 2]), $lease);
+        $store =
+            'on' === $this->options->leader
+                ? OutboxLockStore::create($this->entityManager->getConnection(), $this->sql, $lease)
+                : new RedisStore(
+                    RedisAdapter::createConnection($this->options->leaderUrl, [
+                        'lazy' => true,
+                        'timeout' => $lease / 2,
+                        'read_timeout' => $lease / 2,
+                    ]),
+                    $lease,
+                );
 
         return (new LockFactory($store))->createLock(self::RESOURCE, $lease, false);
     }

@@ -37,15 +37,16 @@ final class Metrics
         'outbox_publish_errors_total' => ['{fault="message"}' => 0, '{fault="broker"}' => 0],
     ];
 
-    public function __construct(private OutboxRepository $repository, private Whitelist $whitelist)
-    {
-    }
+    public function __construct(private OutboxRepository $repository, private Whitelist $whitelist) {}
 
     /** @param array<string, string> $labels */
     public function add(string $name, array $labels = [], int $amount = 1): void
     {
-        $pairs = array_map(static fn (string $label): string => sprintf('%s="%s"', $label, addcslashes($labels[$label], "\\\"\n")), array_keys($labels));
-        $series = [] === $pairs ? '' : '{'.implode(',', $pairs).'}';
+        $pairs = array_map(
+            static fn(string $label): string => sprintf('%s="%s"', $label, addcslashes($labels[$label], "\\\"\n")),
+            array_keys($labels),
+        );
+        $series = [] === $pairs ? '' : '{' . implode(',', $pairs) . '}';
         $this->increase($name, $series, $amount);
     }
 
@@ -70,11 +71,18 @@ final class Metrics
     public function sample(\DateTimeInterface $cutOverAt): void
     {
         $pending = $this->repository->sample('pending', self::SAMPLE_LIMIT, $cutOverAt);
-        $routed = array_filter($pending, fn (int|string $type): bool => $this->whitelist->allows((string) $type), \ARRAY_FILTER_USE_KEY);
+        $routed = array_filter(
+            $pending,
+            fn(int|string $type): bool => $this->whitelist->allows((string) $type),
+            \ARRAY_FILTER_USE_KEY,
+        );
         $failed = $this->repository->sample('failed', self::SAMPLE_LIMIT, new \DateTimeImmutable('@0'));
         $this->values['outbox_pending_seconds'][''] = max([0, ...array_column($routed, 'oldestInSeconds')]);
         $this->values['outbox_pending_count'][''] = array_sum(array_column($routed, 'count'));
-        $this->values['outbox_unrouted_seconds'][''] = max([0, ...array_column(array_diff_key($pending, $routed), 'oldestInSeconds')]);
+        $this->values['outbox_unrouted_seconds'][''] = max([
+            0,
+            ...array_column(array_diff_key($pending, $routed), 'oldestInSeconds'),
+        ]);
         $this->values['outbox_failed_count'][''] = array_sum(array_column($failed, 'count'));
         $this->add('outbox_samples_total');
     }
@@ -83,7 +91,13 @@ final class Metrics
     {
         $text = '';
         foreach (self::HELP as $name => $help) {
-            $text .= sprintf("# HELP %s %s\n# TYPE %s %s\n", $name, $help, $name, str_ends_with($name, '_total') ? 'counter' : (self::LATENCY === $name ? 'histogram' : 'gauge'));
+            $text .= sprintf(
+                "# HELP %s %s\n# TYPE %s %s\n",
+                $name,
+                $help,
+                $name,
+                str_ends_with($name, '_total') ? 'counter' : (self::LATENCY === $name ? 'histogram' : 'gauge'),
+            );
             foreach ($this->values[$name] ?? ['' => 0] as $labels => $value) {
                 $text .= "$name$labels $value\n";
             }

@@ -10,14 +10,19 @@ final class MonitoringServer
     /** @var resource|null */
     private $socket;
 
-    public function __construct(private Metrics $metrics)
-    {
-    }
+    public function __construct(private Metrics $metrics) {}
 
     public function listen(int $port): void
     {
-        $this->socket = @stream_socket_server("tcp://0.0.0.0:$port", $code, $message)
-            ?: throw new \RuntimeException(sprintf('Cannot listen on port %d: %s. Give each relay of a host its own OUTBOX_MONITORING_PORT.', $port, $message));
+        $this->socket =
+            @stream_socket_server("tcp://0.0.0.0:$port", $code, $message) ?:
+            throw new \RuntimeException(
+                sprintf(
+                    'Cannot listen on port %d: %s. Give each relay of a host its own OUTBOX_MONITORING_PORT.',
+                    $port,
+                    $message,
+                ),
+            );
     }
 
     /** Waits up to $seconds for one request. A signal ends the wait. */
@@ -31,7 +36,10 @@ final class MonitoringServer
             return;
         }
         [$read, $none] = [[$this->socket], null];
-        if (@stream_select($read, $none, $none, 0, (int) ($seconds * 1e6)) && $client = @stream_socket_accept($this->socket, 0)) {
+        if (
+            @stream_select($read, $none, $none, 0, (int) ($seconds * 1e6)) &&
+            ($client = @stream_socket_accept($this->socket, 0))
+        ) {
             stream_set_timeout($client, 0, 200000);
             @fwrite($client, $this->respond((string) @fread($client, 8192)));
             fclose($client);
@@ -46,6 +54,12 @@ final class MonitoringServer
             default => ['404 Not Found', ''],
         };
 
-        return sprintf("HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", $status, \strlen($body), $body);
+        return sprintf(
+            "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n" .
+                "Content-Length: %d\r\nConnection: close\r\n\r\n%s",
+            $status,
+            \strlen($body),
+            $body,
+        );
     }
 }

@@ -11,16 +11,18 @@ use App\Outbox\Storage\OutboxRow;
 use Doctrine\ORM\EntityManagerInterface;
 
 /**
- * Claims rows in the order in which they were stored. The relay that locks the first waiting row of an aggregate owns that
- * aggregate for one batch, so any number of relays split the aggregates among themselves.
+ * Claims rows in the order in which they were stored. The relay that locks the first waiting row of an aggregate owns
+ * that aggregate for one batch, so any number of relays split the aggregates among themselves.
  */
 final class OrderedRows
 {
     private const TABLE = 'outbox';
 
-    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql, private DoctrineOutboxRepository $repository)
-    {
-    }
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private DoctrineOutboxRepository $repository,
+    ) {}
 
     /**
      * Locks the next rows that wait for no earlier one, other than those in the result.
@@ -48,7 +50,10 @@ final class OrderedRows
         // The first rows are locked alone: to lock a later one of another relay's aggregate would hold that relay up.
         $rows = $this->repository->lockPending(array_keys(array_unique($ready)));
         $owned = array_flip(array_intersect_key($ready, $rows));
-        $later = array_filter(array_diff_key($ready, $rows), static fn (string $aggregate): bool => isset($owned[$aggregate]));
+        $later = array_filter(
+            array_diff_key($ready, $rows),
+            static fn(string $aggregate): bool => isset($owned[$aggregate]),
+        );
         $rows += $this->repository->lockPending(array_keys($later));
         $claimed = [];
         foreach ($ready as $id => $aggregate) {
@@ -72,36 +77,58 @@ final class OrderedRows
         $table = $this->sql->table(self::TABLE);
         $isCurrent = "occurred_at >= {$this->sql->time($options->cutOverAt)}";
         // A hash compares alike under every collation. A leader without OUTBOX_ORDER lets no row wait for another.
-        $key = 'aggregate' === $options->order ? "MD5(CONCAT(aggregate_type, ' ', aggregate_id))" : $this->sql->hex('id');
-        $states = 'aggregate' === $options->order && 'block' === $options->afterFailed ? "'pending', 'failed'" : "'pending'";
+        $key =
+            'aggregate' === $options->order ? "MD5(CONCAT(aggregate_type, ' ', aggregate_id))" : $this->sql->hex('id');
+        $states =
+            'aggregate' === $options->order && 'block' === $options->afterFailed ? "'pending', 'failed'" : "'pending'";
         // These times have 16 digits, so they sort as text. Rows that older code stored have none.
-        $storedAt = $this->sql->isMysql() ? "CAST(JSON_EXTRACT(payload, '$.storedAt') AS CHAR(16))" : "CAST(payload AS json) ->> 'storedAt'";
-        $isDue = "status = 'pending' AND available_at <= {$this->sql->now(self::TABLE, 'occurred_at')}".self::except('message_type', $exceptTypes);
-        $isWanted = $isCurrent.self::except($key, $exceptAggregates);
+        $storedAt = $this->sql->isMysql()
+            ? "CAST(JSON_EXTRACT(payload, '$.storedAt') AS CHAR(16))"
+            : "CAST(payload AS json) ->> 'storedAt'";
+        $isDue =
+            "status = 'pending' AND available_at <= {$this->sql->now(self::TABLE, 'occurred_at')}" .
+            self::except('message_type', $exceptTypes);
+        $isWanted = $isCurrent . self::except($key, $exceptAggregates);
         $values = [...$exceptTypes, ...$exceptAggregates];
         // Only the oldest seconds are sorted, and more of them if their rows are held up.
-        for ($reach = $limit;; $reach *= 8) {
-            [$count, $end] = $connection->fetchNumeric("SELECT COUNT(*), MAX(occurred_at) FROM (SELECT occurred_at FROM $table WHERE $isDue AND $isWanted ORDER BY occurred_at LIMIT $reach) oldest", $values);
+        for ($reach = $limit; ; $reach *= 8) {
+            [$count, $end] = $connection->fetchNumeric(
+                "SELECT COUNT(*), MAX(occurred_at) FROM (
+                    SELECT occurred_at FROM $table WHERE $isDue AND $isWanted ORDER BY occurred_at LIMIT $reach
+                ) oldest",
+                $values,
+            );
+            if (null === $end) {
+                return [];
+            }
             // One statement without locks sees each row in one state, including those that other relays hold.
-            $rows = null === $end ? [] : $connection->fetchAllNumeric(
+            $rows = $connection->fetchAllNumeric(
                 "SELECT hex_id, aggregate_key FROM (
                     SELECT hex_id, aggregate_key, occurred_at, stored_at,
-                        SUM(waits) OVER (PARTITION BY aggregate_key ORDER BY occurred_at, stored_at, hex_id ROWS UNBOUNDED PRECEDING) AS waiting
+                        SUM(waits) OVER (
+                            PARTITION BY aggregate_key ORDER BY occurred_at, stored_at, hex_id ROWS UNBOUNDED PRECEDING
+                        ) AS waiting
                     FROM (
-                        SELECT {$this->sql->hex('id')} AS hex_id, $key AS aggregate_key, occurred_at, COALESCE($storedAt, '') AS stored_at, CASE WHEN $isDue THEN 0 ELSE 1 END AS waits
+                        SELECT {$this->sql->hex('id')} AS hex_id, $key AS aggregate_key, occurred_at,
+                            COALESCE($storedAt, '') AS stored_at, CASE WHEN $isDue THEN 0 ELSE 1 END AS waits
                         FROM $table WHERE status IN ($states) AND $isWanted AND occurred_at <= ?
                     ) unsent
                 ) counted WHERE waiting = 0 ORDER BY occurred_at, stored_at, hex_id LIMIT $limit",
                 [...$values, $end],
             );
             if (\count($rows) === $limit || $count < $reach) {
-                return array_combine(array_map([EventId::class, 'fromHex'], array_column($rows, 0)), array_column($rows, 1));
+                return array_combine(
+                    array_map([EventId::class, 'fromHex'], array_column($rows, 0)),
+                    array_column($rows, 1),
+                );
             }
         }
     }
 
     private static function except(string $expression, array $values): string
     {
-        return [] === $values ? '' : " AND $expression NOT IN (".implode(', ', array_fill(0, \count($values), '?')).')';
+        return [] === $values
+            ? ''
+            : " AND $expression NOT IN (" . implode(', ', array_fill(0, \count($values), '?')) . ')';
     }
 }

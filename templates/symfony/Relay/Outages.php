@@ -44,7 +44,7 @@ final class Outages
     /** @return list<string> */
     public function waitingTypes(): array
     {
-        $current = array_filter($this->outages, static fn (array $outage): bool => $outage['until'] > self::now());
+        $current = array_filter($this->outages, static fn(array $outage): bool => $outage['until'] > self::now());
 
         return array_keys(array_merge(...array_column($current, 'types')));
     }
@@ -57,9 +57,12 @@ final class Outages
     /** Returns the seconds until the next destination may be tried again. */
     public function nextEnd(): float
     {
-        $ends = array_map(static fn (array $outage): float => $outage['until'] - self::now(), array_values($this->outages));
+        $ends = array_map(
+            static fn(array $outage): float => $outage['until'] - self::now(),
+            array_values($this->outages),
+        );
 
-        return min([\INF, ...array_filter($ends, static fn (float $seconds): bool => $seconds > 0)]);
+        return min([\INF, ...array_filter($ends, static fn(float $seconds): bool => $seconds > 0)]);
     }
 
     public static function now(): float

@@ -12,16 +12,21 @@ use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\PersistingStoreInterface;
 
 /**
- * Keeps a lock in a row of the outbox that looks like a message sent long ago. Unlike Symfony's stores for databases, it
- * needs neither a table nor a session, and works in a transaction. Nobody can take the lock until that transaction ends.
+ * Keeps a lock in a row of the outbox that looks like a message sent long ago. Unlike Symfony's stores for databases,
+ * it needs neither a table nor a session, and works in a transaction. Nobody can take the lock until that transaction
+ * ends.
  */
 final class OutboxLockStore implements PersistingStoreInterface
 {
     private const TABLE = 'outbox';
 
-    private function __construct(private Connection $connection, private Sql $sql, private float $initialTtl, private string $table, private string $token)
-    {
-    }
+    private function __construct(
+        private Connection $connection,
+        private Sql $sql,
+        private float $initialTtl,
+        private string $table,
+        private string $token,
+    ) {}
 
     public static function create(Connection $connection, Sql $sql, float $initialTtl): self
     {
@@ -34,9 +39,11 @@ final class OutboxLockStore implements PersistingStoreInterface
         if (!$this->has($key, '1 = 1')) {
             $time = $this->sql->time(new \DateTimeImmutable('@86400'));
             $this->connection->executeStatement(
-                "INSERT INTO $this->table (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
-                VALUES ({$this->id($key)}, 'relay', 'nobody', 'relay.leads', '{}', $time, $time, 'sent', 'no message: the relay that leads') "
-                .($this->sql->isMysql() ? 'ON DUPLICATE KEY UPDATE id = id' : 'ON CONFLICT DO NOTHING'),
+                "INSERT INTO $this->table
+                (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
+                VALUES ({$this->id($key)}, 'relay', 'nobody', 'relay.leads', '{}', $time, $time, 'sent',
+                'no message: the relay that leads') " .
+                    ($this->sql->isMysql() ? 'ON DUPLICATE KEY UPDATE id = id' : 'ON CONFLICT DO NOTHING'),
             );
         }
         $this->putOffExpiration($key, $this->initialTtl);
@@ -49,13 +56,15 @@ final class OutboxLockStore implements PersistingStoreInterface
         if (!$this->has($key, $isFree) || !$this->has($key, "$isFree {$this->sql->skipLocked()}")) {
             throw new LockConflictedException();
         }
-        $this->connection->executeStatement("UPDATE $this->table SET aggregate_id = '$this->token', available_at = {$this->now((int) ceil($ttl))} WHERE id = {$this->id($key)}");
+        $lease = "aggregate_id = '$this->token', available_at = {$this->now((int) ceil($ttl))}";
+        $this->connection->executeStatement("UPDATE $this->table SET $lease WHERE id = {$this->id($key)}");
     }
 
     public function delete(Key $key): void
     {
         if ($this->has($key, "aggregate_id = '$this->token' {$this->sql->skipLocked()}")) {
-            $this->connection->executeStatement("UPDATE $this->table SET aggregate_id = 'nobody', available_at = occurred_at WHERE id = {$this->id($key)}");
+            $free = "aggregate_id = 'nobody', available_at = occurred_at";
+            $this->connection->executeStatement("UPDATE $this->table SET $free WHERE id = {$this->id($key)}");
         }
     }
 
@@ -66,7 +75,8 @@ final class OutboxLockStore implements PersistingStoreInterface
 
     private function has(Key $key, string $condition): bool
     {
-        return false !== $this->connection->fetchOne("SELECT 1 FROM $this->table WHERE id = {$this->id($key)} AND $condition");
+        return false !==
+            $this->connection->fetchOne("SELECT 1 FROM $this->table WHERE id = {$this->id($key)} AND $condition");
     }
 
     private function id(Key $key): string

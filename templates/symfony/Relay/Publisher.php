@@ -39,29 +39,34 @@ final class Publisher
         private Whitelist $whitelist,
         private Transactions $transactions,
         private AmqpConfirms $confirms,
-    ) {
-    }
+    ) {}
 
     /** @return list<string> the names of the transports, or the type of the port */
     public function targetsOf(Envelope $envelope, Destination $destination): array
     {
-        return (null === $destination->port ? $destination->transports : [$destination->port])
-            ?: $this->transports->namesFor($envelope)
-            ?: throw new \RuntimeException('The message is routed to no transport. Add it to "framework.messenger.routing".');
+        if (null !== $destination->port) {
+            return [$destination->port];
+        }
+        $names = $destination->transports ?: $this->transports->namesFor($envelope);
+
+        return $names ?:
+            throw new \RuntimeException(
+                'The message is routed to no transport. Add it to "framework.messenger.routing".',
+            );
     }
 
     public function publish(Envelope $envelope, Destination $destination, string $target): void
     {
         if (null !== $destination->port) {
             $port = $this->whitelist->port($destination->port, (string) $destination->method);
-            $this->transactions->run(static fn () => $port->{$destination->method}($envelope->getMessage()));
+            $this->transactions->run(static fn() => $port->{$destination->method}($envelope->getMessage()));
 
             return;
         }
         $sender = $this->transports->get($target, $envelope);
-        $send = static fn () => $sender->send($envelope->with(new SentStamp($sender::class, $target)));
+        $send = static fn() => $sender->send($envelope->with(new SentStamp($sender::class, $target)));
         // It may use the database. The savepoint keeps its failure from aborting the relay's transaction.
-        $sendInSavepoint = fn () => $this->transactions->run($send);
+        $sendInSavepoint = fn() => $this->transactions->run($send);
         $amqp = AmqpConfirms::findTransport($sender);
         if (null === $amqp) {
             $sendInSavepoint();
@@ -70,10 +75,14 @@ final class Publisher
         }
     }
 
-    /** Whether the target is known to get a new connection after a failure. Others, such as phpredis, may give up for good. */
+    /**
+     * Whether the target is known to get a new connection after a failure. Others, such as phpredis, may give up for
+     * good.
+     */
     public function reconnects(Envelope $envelope, Destination $destination, string $target): bool
     {
-        return null === $destination->port && null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
+        return null === $destination->port &&
+            null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
     }
 
     public static function isOutage(\Throwable $error): bool

@@ -7,6 +7,4 @@ namespace App\Outbox\Relay;
 use Symfony\Component\Messenger\Exception\TransportException;
 
 /** The broker is up but has no room for the message. That is never the message's fault. */
-final class RefusedException extends TransportException
-{
-}
+final class RefusedException extends TransportException {}

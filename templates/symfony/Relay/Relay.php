@@ -55,8 +55,7 @@ final class Relay
         private BackPressure $backPressure,
         private ?LoggerInterface $logger = null,
         private ?Leader $leader = null,
-    ) {
-    }
+    ) {}
 
     /** Throws if the options cannot work. */
     public function start(RelayOptions $options): void
@@ -133,8 +132,13 @@ final class Relay
 
     private function leader(RelayOptions $options): ?Leader
     {
-        return 'off' === $options->leader ? null
-            : $this->leader ?? throw new \LogicException('OUTBOX_LEADER needs the Lock component. Run "composer require symfony/lock", then "outboxify relay --write".');
+        return 'off' === $options->leader
+            ? null
+            : $this->leader ??
+                    throw new \LogicException(
+                        'OUTBOX_LEADER needs the Lock component. ' .
+                            'Run "composer require symfony/lock", then "outboxify relay --write".',
+                    );
     }
 
     /** @return list<array{OutboxRow, string}> each row with a key; the rows of one key have to be sent in order */
@@ -143,7 +147,10 @@ final class Relay
         $exceptTypes = [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
 
         return 'none' === $options->order && 'off' === $options->leader
-            ? array_map(static fn (OutboxRow $row): array => [$row, $row->id], $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes))
+            ? array_map(
+                static fn(OutboxRow $row): array => [$row, $row->id],
+                $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes),
+            )
             : $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
     }
 
@@ -164,14 +171,18 @@ final class Relay
         return true;
     }
 
-    /** Ends a batch whose rows may be another relay's by now. The row loses an attempt only if that happens to it twice. */
+    /**
+     * Ends a batch whose rows may be another relay's by now. The row loses an attempt only if that happens to it twice.
+     */
     private function assertLocks(OutboxRow $row): void
     {
         try {
             $this->table->assertLocks();
         } catch (\Exception $error) {
             if ($this->interrupted !== $row->id && 0 === $row->attempts && !$this->isLastTry) {
-                $this->failures = array_values(array_filter($this->failures, static fn (array $failure): bool => $failure[0] !== $row));
+                $this->failures = array_values(
+                    array_filter($this->failures, static fn(array $failure): bool => $failure[0] !== $row),
+                );
             }
             $this->interrupted = $row->id;
 
@@ -183,7 +194,9 @@ final class Relay
     {
         if (!isset($this->unknownTypes[$type]) && !$this->whitelist->allows($type)) {
             $this->unknownTypes[$type] = true;
-            $this->logger?->error('Messages of type "{type}" wait in the outbox: no route puts it on the whitelist.', ['type' => $type]);
+            $this->logger?->error('Messages of type "{type}" wait in the outbox: no route puts it on the whitelist.', [
+                'type' => $type,
+            ]);
         }
 
         return !isset($this->unknownTypes[$type]);
@@ -203,11 +216,18 @@ final class Relay
                 continue;
             }
             $error = $this->trySend($row, $envelope, $destination, $target);
-            if (null !== $error && $this->isInDoubt($row, $target, $options) && $this->takesAnother($target, $options)) {
+            if (
+                null !== $error &&
+                $this->isInDoubt($row, $target, $options) &&
+                $this->takesAnother($target, $options)
+            ) {
                 $isComplete = $this->sendSuspect($row, $envelope, $destination, $target, $options) && $isComplete;
             } elseif (null !== $error) {
                 $delay = $this->noteOutage($row, $target, $error, $options);
-                $this->needsRestart = $this->needsRestart || ($delay * 1000 >= $options->brokerWaitMaxMs && !$this->publisher->reconnects($envelope, $destination, $target));
+                $this->needsRestart =
+                    $this->needsRestart ||
+                    ($delay * 1000 >= $options->brokerWaitMaxMs &&
+                        !$this->publisher->reconnects($envelope, $destination, $target));
                 $isComplete = false;
             }
         }
@@ -229,12 +249,18 @@ final class Relay
         return null;
     }
 
-    /** Messenger reports a message that the broker will never take like a broker that is down. Only another message can tell. */
+    /**
+     * Messenger reports a message that the broker will never take like a broker that is down. Only another message can
+     * tell.
+     */
     private function isInDoubt(OutboxRow $row, string $target, RelayOptions $options): bool
     {
         $failures = $this->outages->failures($target) + 1;
 
-        return $this->isLastTry || $row->attempts > 0 || $failures >= self::DOUBT_AFTER || $options->outageDelay($failures) * 1000 >= $options->brokerWaitMaxMs;
+        return $this->isLastTry ||
+            $row->attempts > 0 ||
+            $failures >= self::DOUBT_AFTER ||
+            $options->outageDelay($failures) * 1000 >= $options->brokerWaitMaxMs;
     }
 
     /** Sends one later row to the target, and returns whether it got through. */
@@ -246,10 +272,10 @@ final class Relay
                 $next[$aggregate] ??= $row;
             }
         }
-        $others = array_filter($next, fn (OutboxRow $row): bool => !isset($this->delivered[$row->id][$target]));
+        $others = array_filter($next, fn(OutboxRow $row): bool => !isset($this->delivered[$row->id][$target]));
         // The next row may have the same fault, so chance decides. Rows that have not failed yet come first.
         shuffle($others);
-        usort($others, static fn (OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
+        usort($others, static fn(OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
         foreach ($others as $row) {
             try {
                 [$envelope, $destination] = $this->factory->restore($row);
@@ -265,16 +291,31 @@ final class Relay
     }
 
     /** Tries a row once more after another got through, since the broker may have come back in between. */
-    private function sendSuspect(OutboxRow $row, Envelope $envelope, Destination $destination, string $target, RelayOptions $options): bool
-    {
+    private function sendSuspect(
+        OutboxRow $row,
+        Envelope $envelope,
+        Destination $destination,
+        string $target,
+        RelayOptions $options,
+    ): bool {
         $error = $this->trySend($row, $envelope, $destination, $target);
-        if (!$error instanceof RefusedException) {
+        if (!($error instanceof RefusedException)) {
             return null === $error ? true : throw $error;
         }
         // Its queue is full and others are not. The row steps aside, and loses no attempt.
-        $this->repository->reschedule($row->id, $row->attempts, $error->getMessage(), (int) ceil($options->brokerWaitMaxMs / 1000));
+        $this->repository->reschedule(
+            $row->id,
+            $row->attempts,
+            $error->getMessage(),
+            (int) ceil($options->brokerWaitMaxMs / 1000),
+        );
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
-        $this->logger?->error('"{target}" has no room for {type} {id}: {error}', ['target' => $target, 'type' => $row->type, 'id' => $row->id, 'error' => $error->getMessage()]);
+        $this->logger?->error('"{target}" has no room for {type} {id}: {error}', [
+            'target' => $target,
+            'type' => $row->type,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+        ]);
 
         return false;
     }
@@ -285,7 +326,13 @@ final class Relay
         $delay = $this->outages->noteFailure($target, $options);
         $this->outages->holdsBack($target, $row->type);
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
-        $this->logger?->error('Cannot send to "{target}"; waiting {delay} s: {error}', ['target' => $target, 'delay' => $delay, 'id' => $row->id, 'error' => $error->getMessage(), 'exception' => $error]);
+        $this->logger?->error('Cannot send to "{target}"; waiting {delay} s: {error}', [
+            'target' => $target,
+            'delay' => $delay,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+            'exception' => $error,
+        ]);
 
         return $delay;
     }
@@ -298,13 +345,20 @@ final class Relay
             unset($this->delivered[$row->id]);
             $this->metrics->add('outbox_failed_total');
         }
-        $this->logger?->error('Attempt {attempt} of {max} failed for {type} {id}: {error}', ['attempt' => $row->attempts + 1, 'max' => $options->maxAttempts, 'type' => $row->type, 'id' => $row->id, 'error' => $error->getMessage(), 'exception' => $error]);
+        $this->logger?->error('Attempt {attempt} of {max} failed for {type} {id}: {error}', [
+            'attempt' => $row->attempts + 1,
+            'max' => $options->maxAttempts,
+            'type' => $row->type,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+            'exception' => $error,
+        ]);
     }
 
     private function recordFailures(RelayOptions $options): void
     {
         foreach ($this->failures as [$row, $error]) {
-            [$attempts, $reason] = [$row->attempts + 1, get_debug_type($error).': '.$error->getMessage()];
+            [$attempts, $reason] = [$row->attempts + 1, get_debug_type($error) . ': ' . $error->getMessage()];
             if ($attempts >= $options->maxAttempts) {
                 $this->repository->markFailed($row->id, $attempts, $reason);
             } else {

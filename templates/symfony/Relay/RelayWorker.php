@@ -21,8 +21,7 @@ final class RelayWorker
         private Metrics $metrics,
         private MonitoringServer $server,
         private ?LoggerInterface $logger = null,
-    ) {
-    }
+    ) {}
 
     /**
      * Returns false if it ends because a broker or the database is down.
@@ -62,7 +61,11 @@ final class RelayWorker
             } elseif ($once) {
                 return null !== $fetched && !$this->outages->exist();
             } else {
-                $this->wait(null === $fetched ? $options->outageDelay($databaseFailures) : min($idle, $this->outages->nextEnd()));
+                $this->wait(
+                    null === $fetched
+                        ? $options->outageDelay($databaseFailures)
+                        : min($idle, $this->outages->nextEnd()),
+                );
                 $idle = min($idle * 2, $options->idleMaxMs / 1000);
             }
         }
@@ -74,7 +77,7 @@ final class RelayWorker
     private function tryBatch(RelayOptions $options, bool $once): ?int
     {
         try {
-            $fetched = $this->relay->relayBatch($options, fn (): bool => $this->shouldStop(), $once);
+            $fetched = $this->relay->relayBatch($options, fn(): bool => $this->shouldStop(), $once);
             if ($options->monitoringPort > 0 && Outages::now() >= $this->sampleAt) {
                 $this->sampleAt = Outages::now() + self::SAMPLE_INTERVAL_IN_SECONDS;
                 $this->metrics->sample($options->cutOverAt);
@@ -83,7 +86,10 @@ final class RelayWorker
             return $fetched;
         } catch (\Exception $error) {
             $this->metrics->add('outbox_database_errors_total');
-            $this->logger?->error('The outbox relay cannot use its table: {error}', ['error' => $error->getMessage(), 'exception' => $error]);
+            $this->logger?->error('The outbox relay cannot use its table: {error}', [
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
 
             return null;
         }
@@ -99,7 +105,7 @@ final class RelayWorker
     private function wait(float $seconds): void
     {
         $end = Outages::now() + $seconds;
-        while (0 < $left = min($end, $this->stopAt) - Outages::now()) {
+        while (0 < ($left = min($end, $this->stopAt) - Outages::now())) {
             $this->server->serve(min($left, 0.5));
         }
     }

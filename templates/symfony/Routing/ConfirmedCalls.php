@@ -7,7 +7,10 @@ namespace App\Outbox\Routing;
 use App\Outbox\ClientCall;
 use Symfony\Component\Messenger\Exception\TransportException;
 
-/** Repeats stored calls in the relay. With php-amqplib or the AMQP extension, it returns only when RabbitMQ has the message. */
+/**
+ * Repeats stored calls in the relay. With php-amqplib or the AMQP extension, it returns only when RabbitMQ has the
+ * message.
+ */
 final class ConfirmedCalls
 {
     private const TIMEOUT_IN_SECONDS = 5;
@@ -53,8 +56,8 @@ final class ConfirmedCalls
         };
         if ($channel instanceof \AMQPChannel) {
             // The extension goes on waiting until a callback returns false.
-            $channel->setReturnCallback(static fn (): bool => true);
-            $channel->setConfirmCallback(static fn (): bool => false, $onRefusal);
+            $channel->setReturnCallback(static fn(): bool => true);
+            $channel->setConfirmCallback(static fn(): bool => false, $onRefusal);
             $channel->waitForConfirm(self::TIMEOUT_IN_SECONDS);
         } else {
             $channel->set_nack_handler($onRefusal);

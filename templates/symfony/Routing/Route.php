@@ -6,7 +6,9 @@ namespace App\Outbox\Routing;
 
 use Symfony\Component\DependencyInjection\Attribute\AutoconfigureTag;
 
-/** An entry of the relay's whitelist. Each has a file of its own in Routes/, so that branches merge without a conflict. */
+/**
+ * An entry of the relay's whitelist. Each has a file of its own in Routes/, so that branches merge without a conflict.
+ */
 #[AutoconfigureTag('outbox.route')]
 interface Route
 {

@@ -9,9 +9,7 @@ use Symfony\Contracts\Service\ServiceProviderInterface;
 /** The message classes and ports that a row may name. Whoever can write to the table must not choose what code runs. */
 final class Whitelist
 {
-    public function __construct(private ServiceProviderInterface $outboxRoutes)
-    {
-    }
+    public function __construct(private ServiceProviderInterface $outboxRoutes) {}
 
     public function allows(string $class): bool
     {
@@ -49,7 +47,9 @@ final class Whitelist
             return $this->outboxRoutes->get($route)->port();
         }
 
-        throw new \LogicException(sprintf('The port "%s" is not on the outbox\'s whitelist. Add a %s for it.', $type, PortRoute::class));
+        throw new \LogicException(
+            sprintf('The port "%s" is not on the outbox\'s whitelist. Add a %s for it.', $type, PortRoute::class),
+        );
     }
 
     /** @return list<class-string<Route>> */

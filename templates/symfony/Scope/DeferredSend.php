@@ -17,8 +17,12 @@ final class DeferredSend
      * @param object[]                      $messages
      * @param array<array-key, string|null> $rowIds   for each message, a row that exists only if its work was committed
      */
-    private function __construct(private array $messages, public array $rowIds, private \Closure $send, public bool $logsErrors)
-    {
+    private function __construct(
+        private array $messages,
+        public array $rowIds,
+        private \Closure $send,
+        public bool $logsErrors,
+    ) {
         $this->snapshots = array_map([self::class, 'snapshot'], $messages);
     }
 
@@ -35,7 +39,7 @@ final class DeferredSend
     /** Sends nothing, and calls $undo if the message's work is rolled back. */
     public static function onRollback(object $message, ?string $rowId, \Closure $undo): self
     {
-        $deferred = new self([$message], [$rowId], static fn () => null, true);
+        $deferred = new self([$message], [$rowId], static fn() => null, true);
         $deferred->undo = $undo;
 
         return $deferred;
@@ -64,7 +68,8 @@ final class DeferredSend
             if (!\in_array($this->rowIds[$key], $rolledBack, true)) {
                 // A message that was changed after its dispatch goes out as it was then.
                 $snapshot = $this->snapshots[$key];
-                $messages[] = null === $snapshot || $snapshot === self::snapshot($message) ? $message : unserialize($snapshot);
+                $messages[] =
+                    null === $snapshot || $snapshot === self::snapshot($message) ? $message : unserialize($snapshot);
             }
         }
         if ([] !== $messages) {

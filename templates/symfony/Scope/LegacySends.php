@@ -101,7 +101,10 @@ final class LegacySends
                 }
             }
         } catch (\Throwable $error) {
-            $this->logger?->warning('Could not note legacy sends in the outbox, so the relay may repeat them: {error}', ['error' => $error->getMessage(), 'exception' => $error]);
+            $this->logger?->warning(
+                'Could not note legacy sends in the outbox, so the relay may repeat them: {error}',
+                ['error' => $error->getMessage(), 'exception' => $error],
+            );
         }
     }
 
@@ -115,7 +118,7 @@ final class LegacySends
             // After exit(), and in a script that only boots the kernel, no event marks the end.
             $this->flushesAtShutdown = true;
             $self = \WeakReference::create($this);
-            register_shutdown_function(static fn () => $self->get()?->flush());
+            register_shutdown_function(static fn() => $self->get()?->flush());
         }
     }
 }

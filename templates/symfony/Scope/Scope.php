@@ -31,15 +31,19 @@ final class Scope
         public bool $logsSendErrors,
         public Transactions $transactions,
         public ?\Closure $store,
-    ) {
-    }
+    ) {}
 
     /**
      * @param class-string[] $messageClasses
      * @param \Closure       $store          stores an envelope for the named transports, and returns it with its id
      */
-    public static function create(array $messageClasses, bool $alsoSends, bool $logsSendErrors, Transactions $transactions, \Closure $store): self
-    {
+    public static function create(
+        array $messageClasses,
+        bool $alsoSends,
+        bool $logsSendErrors,
+        Transactions $transactions,
+        \Closure $store,
+    ): self {
         return new self($messageClasses, $alsoSends, $logsSendErrors, $transactions, $store);
     }
 

@@ -70,18 +70,26 @@ final class Scopes
     {
         $failure = null;
         try {
-            $result = $this->run($scope, static function () use ($work, &$failure) {
-                try {
-                    return $work();
-                } catch (\Throwable $failure) {
-                    return null;
-                }
-            }, false, $readCommitted);
+            $result = $this->run(
+                $scope,
+                static function () use ($work, &$failure) {
+                    try {
+                        return $work();
+                    } catch (\Throwable $failure) {
+                        return null;
+                    }
+                },
+                false,
+                $readCommitted,
+            );
         } catch (\Throwable $error) {
             if (null === $failure) {
                 throw $error;
             }
-            $this->logger?->error('Could not commit or send the work of a failed outbox scope: {error}', ['error' => $error->getMessage(), 'exception' => $error]);
+            $this->logger?->error('Could not commit or send the work of a failed outbox scope: {error}', [
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
         }
 
         return null === $failure ? $result : throw $failure;
@@ -129,9 +137,14 @@ final class Scopes
     /** @param SenderInterface[] $senders */
     public function joinsDeferred(array $senders): bool
     {
-        return \in_array(true, array_column($this->open, 'joinsDeferred'), true)
-            && [] !== $senders
-            && $senders === array_filter($senders, fn (object $sender): bool => $sender instanceof CapturingSender && $this->open[0]->transactions->cover($sender->transport));
+        return \in_array(true, array_column($this->open, 'joinsDeferred'), true) &&
+            [] !== $senders &&
+            $senders ===
+                array_filter(
+                    $senders,
+                    fn(object $sender): bool => $sender instanceof CapturingSender &&
+                        $this->open[0]->transactions->cover($sender->transport),
+                );
     }
 
     /** @param \Closure(string[]): string[] $findExisting returns those of the given ids that have a row */
@@ -149,16 +162,24 @@ final class Scopes
      *
      * @param string[] $transports all that get the envelope, so that one row serves them
      */
-    public function captureSend(Envelope $envelope, SenderInterface $sender, string $transport, array $transports): Envelope
-    {
+    public function captureSend(
+        Envelope $envelope,
+        SenderInterface $sender,
+        string $transport,
+        array $transports,
+    ): Envelope {
         $listing = $this->findListing($envelope->getMessage());
         try {
             if (null !== $listing && null === $this->rowOf($envelope)) {
-                $envelope = $this->store(static fn (): Envelope => ($listing->store)($envelope, $transports));
+                $envelope = $this->store(static fn(): Envelope => ($listing->store)($envelope, $transports));
             }
         } finally {
             if (DeduplicationLocks::areTakenBy($envelope)) {
-                $this->open[0]->sends[] = DeferredSend::onRollback($envelope->getMessage(), $this->rowOf($envelope), fn () => $this->locks->release($envelope));
+                $this->open[0]->sends[] = DeferredSend::onRollback(
+                    $envelope->getMessage(),
+                    $this->rowOf($envelope),
+                    fn() => $this->locks->release($envelope),
+                );
             }
         }
         if (null === $listing && $this->open[0]->transactions->cover($sender)) {
@@ -166,7 +187,11 @@ final class Scopes
         }
         if (null === $listing || $listing->alsoSends) {
             $stamps = array_merge(...array_values($envelope->all()));
-            $send = fn (array $messages) => $this->legacySends->send(new Envelope($messages[0], $stamps), $sender, $transport);
+            $send = fn(array $messages) => $this->legacySends->send(
+                new Envelope($messages[0], $stamps),
+                $sender,
+                $transport,
+            );
             $this->defer([$envelope->getMessage()], [$this->rowOf($envelope)], $send);
         }
 
@@ -185,7 +210,7 @@ final class Scopes
         }
         [$toSend, $rowIds] = [[], []];
         foreach ($messages as $message) {
-            $rowId = $this->rowOf($this->store(static fn (): Envelope => $store($message)));
+            $rowId = $this->rowOf($this->store(static fn(): Envelope => $store($message)));
             if (($this->findListing($message) ?? $this->open[0])->alsoSends) {
                 $toSend[] = $message;
                 $rowIds[] = $rowId;
@@ -202,7 +227,9 @@ final class Scopes
         });
     }
 
-    /** Sends what waited for a caller's transaction, if that has ended. Errors are logged: the scope has long returned. */
+    /**
+     * Sends what waited for a caller's transaction, if that has ended. Errors are logged: the scope has long returned.
+     */
     public function sendCommitted(): void
     {
         while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
@@ -215,7 +242,7 @@ final class Scopes
     public function releaseRolledBackLocks(): void
     {
         $sends = array_merge(...array_column([...$this->open, ...$this->waiting], 'sends'));
-        $holders = array_values(array_filter($sends, static fn (DeferredSend $send): bool => $send->needsUndo()));
+        $holders = array_values(array_filter($sends, static fn(DeferredSend $send): bool => $send->needsUndo()));
         // The rows of an open scope's own level exist as long as it does.
         $rolledBack = $this->findRolledBack($holders, array_merge(...array_column($this->open, 'rows')));
         foreach ($holders as $holder) {
@@ -226,7 +253,7 @@ final class Scopes
     private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities, bool $readCommitted): mixed
     {
         try {
-            return $scope->transactions->run(fn () => $this->runInside($scope, $work), $ownsEntities, $readCommitted);
+            return $scope->transactions->run(fn() => $this->runInside($scope, $work), $ownsEntities, $readCommitted);
         } catch (\Throwable $error) {
             foreach ($scope->sends as $send) {
                 $send->undo();
@@ -290,7 +317,7 @@ final class Scopes
         $witness = array_key_first($scope->rows);
         [$now, $later] = [[], []];
         foreach ($scope->sends as $send) {
-            $send->rowIds = array_map(static fn (?string $id): ?string => $id ?? $witness, $send->rowIds);
+            $send->rowIds = array_map(static fn(?string $id): ?string => $id ?? $witness, $send->rowIds);
             if (\in_array(null, $send->rowIds, true)) {
                 $now[] = $send;
             } else {
@@ -320,7 +347,11 @@ final class Scopes
                 if ($mayThrow && !$send->logsErrors && null === $thrown) {
                     $thrown = $error;
                 } else {
-                    $this->logger?->error('Could not send {class} after the commit: {error}', ['class' => $send->describe(), 'error' => $error->getMessage(), 'exception' => $error]);
+                    $this->logger?->error('Could not send {class} after the commit: {error}', [
+                        'class' => $send->describe(),
+                        'error' => $error->getMessage(),
+                        'exception' => $error,
+                    ]);
                 }
             }
         }
@@ -337,7 +368,7 @@ final class Scopes
      */
     private function findRolledBack(array $sends, array $committed): array
     {
-        $ids = array_merge(...array_map(static fn (DeferredSend $send): array => $send->rowIds, $sends));
+        $ids = array_merge(...array_map(static fn(DeferredSend $send): array => $send->rowIds, $sends));
         $unsure = array_diff(array_unique(array_filter($ids)), array_keys($committed));
 
         return [] === $unsure ? [] : array_diff($unsure, ($this->findExisting)($unsure));

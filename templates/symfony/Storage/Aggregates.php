@@ -7,9 +7,7 @@ namespace App\Outbox\Storage;
 /** Tells which entity a message is about. The relay keeps the messages of one aggregate in order. */
 final class Aggregates
 {
-    public function __construct(private WrittenEntities $entities)
-    {
-    }
+    public function __construct(private WrittenEntities $entities) {}
 
     /** @return array{string, string}|null `aggregate_type` and `aggregate_id` */
     public function find(object $message): ?array
@@ -27,27 +25,37 @@ final class Aggregates
         }
         // An entity that was not loaded, or that SQL has changed.
         foreach ($values as $property => $id) {
-            if ('eventId' !== $property && 1 === preg_match('/^(\w{1,200}?)(?:Id|_id|Uuid)$/D', (string) $property, $match)) {
+            if (
+                'eventId' !== $property &&
+                1 === preg_match('/^(\w{1,200}?)(?:Id|_id|Uuid)$/D', (string) $property, $match)
+            ) {
                 $type = ucfirst($match[1]);
-                $isEntity = [] !== array_filter(array_keys($namespaces), static fn (string $namespace): bool => class_exists($namespace.$type));
+                $isEntity =
+                    [] !==
+                    array_filter(
+                        array_keys($namespaces),
+                        static fn(string $namespace): bool => class_exists($namespace . $type),
+                    );
                 $ranked[] = self::rank($title, $type, $id, $isEntity ? -1 : null, $property);
             }
         }
-        usort($ranked, static fn (array $one, array $other): int => $other[0] <=> $one[0]);
+        usort($ranked, static fn(array $one, array $other): int => $other[0] <=> $one[0]);
         [[$rank], $type, $id] = $ranked[0] ?? [[0], '', ''];
 
         return 0 === $rank ? null : [lcfirst($type), 1 === preg_match('/^[ -~]{1,255}$/D', $id) ? $id : sha1($id)];
     }
 
     /**
-     * The message picks among the written entities. A row that was only inserted may be a log entry, so it counts least.
+     * The message picks among the written entities. A row that was only inserted may be a log entry, so it counts
+     * least.
      *
-     * @param int|null    $state    see WrittenEntities; -1 for an entity that is not loaded, null if the type may be no entity
+     * @param int|null    $state    see WrittenEntities; -1 for an entity that is not loaded, null if the type may be no
+     *                              entity
      * @param string|null $property where the message has the id
      */
     private static function rank(string $title, string $type, string $id, ?int $state, ?string $property): array
     {
-        $isNamed = 1 === preg_match('/'.preg_quote($type, '/').'(?![a-z])/', $title, $match, \PREG_OFFSET_CAPTURE);
+        $isNamed = 1 === preg_match('/' . preg_quote($type, '/') . '(?![a-z])/', $title, $match, \PREG_OFFSET_CAPTURE);
         [$isCarried, $isWritten] = [null !== $property, $state > WrittenEntities::LOADED];
         $rank = match (true) {
             'aggregateId' === $property => 10,
@@ -82,11 +90,14 @@ final class Aggregates
             $name = substr((string) strrchr("\0$key", "\0"), 1);
             $name = match (true) {
                 '' === $prefix => $name,
-                'id' === $name && !str_ends_with($prefix, 'Id') => $prefix.'Id',
+                'id' === $name && !str_ends_with($prefix, 'Id') => $prefix . 'Id',
                 default => 1 === \count($properties) && \is_object($holder) ? $prefix : $name,
             };
             // The __toString() of anything but an id may load an entity, or throw.
-            $text = !\is_object($value) || 1 === preg_match('/(?:Id|U[ul]id\w*)$/D', $value::class) ? WrittenEntities::toText($value) : null;
+            $text =
+                !\is_object($value) || 1 === preg_match('/(?:Id|U[ul]id\w*)$/D', $value::class)
+                    ? WrittenEntities::toText($value)
+                    : null;
             if (\is_int($key) || '' === $name) {
                 continue;
             }

@@ -8,9 +8,7 @@ namespace App\Outbox\Storage;
 final class Destination
 {
     /** @param list<string> $transports */
-    private function __construct(public array $transports, public ?string $port, public ?string $method)
-    {
-    }
+    private function __construct(public array $transports, public ?string $port, public ?string $method) {}
 
     /** @param list<string> $names */
     public static function transports(array $names): self
@@ -31,6 +29,8 @@ final class Destination
     /** Debezium's connector routes by `transports`, which has to stay the last and longest key of the payload. */
     public function toPayload(): array
     {
-        return null === $this->port ? ['transports' => $this->transports] : ['port' => $this->port, 'method' => $this->method];
+        return null === $this->port
+            ? ['transports' => $this->transports]
+            : ['port' => $this->port, 'method' => $this->method];
     }
 }

@@ -17,9 +17,11 @@ final class DoctrineOutboxRepository implements OutboxRepository
     private const TABLE = 'outbox';
     private const IS_PARTITIONED = false;
 
-    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql, private Transactions $transactions)
-    {
-    }
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private Transactions $transactions,
+    ) {}
 
     public function store(OutboxRow $message): bool
     {
@@ -28,12 +30,22 @@ final class DoctrineOutboxRepository implements OutboxRepository
             return false;
         }
         $payload = str_starts_with($message->payload, '{"') ? $this->sql->withStoredAt() : '?';
-        $insert = "INSERT INTO {$this->table()} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
+        $insert = "INSERT INTO {$this->table()}
+            (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
             VALUES ({$this->sql->id($message->id)}, ?, ?, ?, $payload, {$this->now()}, {$this->now()}, 'pending', ?)";
-        $values = [$message->aggregateType, $message->aggregateId, $message->type, $this->sql->escape($message->payload), $message->legacyNote];
+        $values = [
+            $message->aggregateType,
+            $message->aggregateId,
+            $message->type,
+            $this->sql->escape($message->payload),
+            $message->legacyNote,
+        ];
         try {
             // On PostgreSQL an error would abort the transaction.
-            return $this->connection()->executeStatement($this->sql->isPostgresql() ? "$insert ON CONFLICT DO NOTHING" : $insert, $values) > 0;
+            return $this->connection()->executeStatement(
+                $this->sql->isPostgresql() ? "$insert ON CONFLICT DO NOTHING" : $insert,
+                $values,
+            ) > 0;
         } catch (UniqueConstraintViolationException) {
             return false;
         }
@@ -57,7 +69,10 @@ final class DoctrineOutboxRepository implements OutboxRepository
             $connection->beginTransaction();
             if ($this->sql->isPostgresql()) {
                 // With statistics from an empty outbox, the planner would sort a whole backlog for each batch.
-                $connection->executeQuery("SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('enable_sort', 'off', true), set_config('jit', 'off', true)");
+                $connection->executeQuery("SELECT set_config('enable_seqscan', 'off', true),
+                    set_config('enable_bitmapscan', 'off', true),
+                    set_config('enable_sort', 'off', true),
+                    set_config('jit', 'off', true)");
             }
             $result = $work();
             $connection->commit();
@@ -76,7 +91,10 @@ final class DoctrineOutboxRepository implements OutboxRepository
         }
     }
 
-    /** Throws if the transaction of withLocks() is gone. After a lost connection, DBAL would silently go on with a new one. */
+    /**
+     * Throws if the transaction of withLocks() is gone. After a lost connection, DBAL would silently go on with a new
+     * one.
+     */
     public function assertLocks(): void
     {
         if (!$this->connection()->isTransactionActive()) {
@@ -87,11 +105,18 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
     {
-        $types = [] === $exceptTypes ? '' : 'AND message_type NOT IN ('.implode(', ', array_fill(0, \count($exceptTypes), '?')).')';
+        $types =
+            [] === $exceptTypes
+                ? ''
+                : 'AND message_type NOT IN (' . implode(', ', array_fill(0, \count($exceptTypes), '?')) . ')';
         // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
         $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
 
-        return $this->lock($this->table(), "occurred_at >= {$this->sql->time($cutOverAt)} $types ORDER BY $order LIMIT $limit", array_values($exceptTypes));
+        return $this->lock(
+            $this->table(),
+            "occurred_at >= {$this->sql->time($cutOverAt)} $types ORDER BY $order LIMIT $limit",
+            array_values($exceptTypes),
+        );
     }
 
     /**
@@ -102,7 +127,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function lockPending(array $ids): array
     {
         // By any other index, MySQL would lock rows that are not in the list.
-        $table = $this->table().($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+        $table = $this->table() . ($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
 
         return [] === $ids ? [] : array_column($this->lock($table, "id IN ({$this->sql->ids($ids)})"), null, 'id');
     }
@@ -120,71 +145,131 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
     {
-        $this->update([$id], "attempts = $attempts, last_error = ?, available_at = {$this->now($delayInSeconds)}", [$this->toText($error)], "AND status = 'pending'");
+        $this->update(
+            [$id],
+            "attempts = $attempts, last_error = ?, available_at = {$this->now($delayInSeconds)}",
+            [$this->toText($error)],
+            "AND status = 'pending'",
+        );
     }
 
     public function markFailed(string $id, int $attempts, string $error): void
     {
-        $this->update([$id], "status = 'failed', attempts = $attempts, last_error = ?", [$this->toText($error)], "AND status = 'pending'");
+        $this->update(
+            [$id],
+            "status = 'failed', attempts = $attempts, last_error = ?",
+            [$this->toText($error)],
+            "AND status = 'pending'",
+        );
     }
 
     public function retryFailed(int $limit, array $ids = [], ?string $type = null): int
     {
-        $filter = ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})").(null === $type ? '' : ' AND message_type = ?');
-        $failed = $this->selectIds("status = 'failed'$filter ORDER BY occurred_at LIMIT $limit", null === $type ? [] : [$type]);
+        $filter =
+            ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})") .
+            (null === $type ? '' : ' AND message_type = ?');
+        $failed = $this->selectIds(
+            "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
+            null === $type ? [] : [$type],
+        );
 
-        return $this->update($failed, "status = 'pending', attempts = 0, last_error = NULL, available_at = {$this->now()}", [], "AND status = 'failed'");
+        return $this->update(
+            $failed,
+            "status = 'pending', attempts = 0, last_error = NULL, available_at = {$this->now()}",
+            [],
+            "AND status = 'failed'",
+        );
     }
 
     public function purgeSent(int $limit, int $days): int
     {
         $before = $this->now(-$days * 86400);
-        $ids = $this->selectIds("status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit");
+        $ids = $this->selectIds(
+            "status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit",
+        );
 
-        return [] === $ids ? 0 : (int) $this->connection()->executeStatement("DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'");
+        return [] === $ids
+            ? 0
+            : (int) $this->connection()->executeStatement(
+                "DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'",
+            );
     }
 
     public function sample(string $status, int $limit, \DateTimeInterface $since): array
     {
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT message_type, COUNT(*), {$this->sql->secondsSince('MIN(occurred_at)')}
-            FROM (SELECT message_type, occurred_at FROM {$this->table()} WHERE status = ? AND occurred_at >= {$this->sql->time($since)} ORDER BY occurred_at LIMIT $limit) oldest
+            FROM (
+                SELECT message_type, occurred_at FROM {$this->table()}
+                WHERE status = ? AND occurred_at >= {$this->sql->time($since)} ORDER BY occurred_at LIMIT $limit
+            ) oldest
             GROUP BY message_type",
             [$status],
         );
 
-        return array_combine(array_column($rows, 0), array_map(static fn (array $row): array => ['count' => (int) $row[1], 'oldestInSeconds' => (int) $row[2]], $rows));
+        return array_combine(
+            array_column($rows, 0),
+            array_map(
+                static fn(array $row): array => ['count' => (int) $row[1], 'oldestInSeconds' => (int) $row[2]],
+                $rows,
+            ),
+        );
     }
 
     /** @return list<OutboxRow> */
     private function lock(string $table, string $condition, array $values = []): array
     {
         $rows = $this->connection()->fetchAllNumeric(
-            "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id, {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
+            "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id,
+            {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
             FROM $table
             WHERE status = 'pending' AND available_at <= {$this->now()} AND $condition {$this->sql->skipLocked()}",
             $values,
         );
 
-        return array_map(static fn (array $row) => OutboxRow::create(EventId::fromHex($row[0]), $row[1], $row[2], $row[3], $row[4], (int) $row[5], (int) $row[6]), $rows);
+        return array_map(
+            static fn(array $row) => OutboxRow::create(
+                EventId::fromHex($row[0]),
+                $row[1],
+                $row[2],
+                $row[3],
+                $row[4],
+                (int) $row[5],
+                (int) $row[6],
+            ),
+            $rows,
+        );
     }
 
     /** @return string[] */
     private function selectIds(string $condition, array $values = []): array
     {
-        return array_map([EventId::class, 'fromHex'], $this->connection()->fetchFirstColumn("SELECT {$this->sql->hex('id')} FROM {$this->table()} WHERE $condition", $values));
+        return array_map(
+            [EventId::class, 'fromHex'],
+            $this->connection()->fetchFirstColumn(
+                "SELECT {$this->sql->hex('id')} FROM {$this->table()} WHERE $condition",
+                $values,
+            ),
+        );
     }
 
     /** @param string[] $ids */
     private function update(array $ids, string $changes, array $values = [], string $condition = ''): int
     {
-        return [] === $ids ? 0 : (int) $this->connection()->executeStatement("UPDATE {$this->table()} SET $changes WHERE id IN ({$this->sql->ids($ids)}) $condition", $values);
+        return [] === $ids
+            ? 0
+            : (int) $this->connection()->executeStatement(
+                "UPDATE {$this->table()} SET $changes WHERE id IN ({$this->sql->ids($ids)}) $condition",
+                $values,
+            );
     }
 
     /** An error may quote bytes that a text column refuses. */
     private function toText(string $error): string
     {
-        return $this->sql->escape(json_decode(json_encode(str_replace("\0", ' ', substr($error, 0, 2000)), \JSON_INVALID_UTF8_SUBSTITUTE)));
+        return $this->sql->escape(
+            json_decode(json_encode(str_replace("\0", ' ', substr($error, 0, 2000)), \JSON_INVALID_UTF8_SUBSTITUTE)),
+        );
     }
 
     private function now(int $plusSeconds = 0): string

@@ -20,9 +20,11 @@ final class LegacyNotes
 
     private const TABLE = 'outbox';
 
-    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql, private Transactions $transactions)
-    {
-    }
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private Transactions $transactions,
+    ) {}
 
     /**
      * Skips the rows that a relay holds or has tried. Call it outside any transaction.
@@ -33,19 +35,28 @@ final class LegacyNotes
     {
         $connection = $this->entityManager->getConnection();
         // By any other index, MySQL would lock rows that are not in the list, and wait for them.
-        $table = $this->sql->table(self::TABLE).($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
-        $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR last_error = '".self::NOT_CONFIRMED."')";
-        $update = "UPDATE $table SET last_error = '".($wasSent ? self::SENT : self::NOT_CONFIRMED)."'";
+        $table = $this->sql->table(self::TABLE) . ($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+        $isOpen =
+            "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR last_error = '" .
+            self::NOT_CONFIRMED .
+            "')";
+        $update = "UPDATE $table SET last_error = '" . ($wasSent ? self::SENT : self::NOT_CONFIRMED) . "'";
         if (!$this->sql->isMysql()) {
-            $connection->executeStatement("$update WHERE id IN (SELECT id FROM $table WHERE $isOpen {$this->sql->skipLocked()})");
+            $connection->executeStatement(
+                "$update WHERE id IN (SELECT id FROM $table WHERE $isOpen {$this->sql->skipLocked()})",
+            );
 
             return;
         }
         // MySQL cannot update a table that a subquery reads.
         $this->transactions->run(function () use ($connection, $table, $isOpen, $update): void {
-            $locked = $connection->fetchFirstColumn("SELECT {$this->sql->hex('id')} FROM $table WHERE $isOpen {$this->sql->skipLocked()}");
+            $locked = $connection->fetchFirstColumn(
+                "SELECT {$this->sql->hex('id')} FROM $table WHERE $isOpen {$this->sql->skipLocked()}",
+            );
             if ([] !== $locked) {
-                $connection->executeStatement("$update WHERE id IN ({$this->sql->ids(array_map([EventId::class, 'fromHex'], $locked))})");
+                $connection->executeStatement(
+                    "$update WHERE id IN ({$this->sql->ids(array_map([EventId::class, 'fromHex'], $locked))})",
+                );
             }
         });
     }

@@ -20,20 +20,33 @@ use Symfony\Component\Messenger\Stamp\SentStamp;
 /** Turns envelopes into rows, and rows of whitelisted types back into envelopes. */
 final class OutboxMessageFactory
 {
-    private const NOT_STORED = [EventIdStamp::class, SentStamp::class, ReceivedStamp::class, DispatchAfterCurrentBusStamp::class];
+    private const NOT_STORED = [
+        EventIdStamp::class,
+        SentStamp::class,
+        ReceivedStamp::class,
+        DispatchAfterCurrentBusStamp::class,
+    ];
 
-    public function __construct(private Whitelist $whitelist, private NestedClasses $nestedClasses, private ?Aggregates $aggregates = null)
-    {
-    }
+    public function __construct(
+        private Whitelist $whitelist,
+        private NestedClasses $nestedClasses,
+        private ?Aggregates $aggregates = null,
+    ) {}
 
     public function create(string $id, Envelope $envelope, Destination $destination): OutboxRow
     {
         $message = $envelope->getMessage();
         try {
             $data = Encoder::encode([] === $destination->transports ? $message : $this->toPublished($message, $id));
-            $payload = Encoder::toJson(['message' => $data, 'stamps' => self::encodeStamps($envelope)] + $destination->toPayload());
+            $payload = Encoder::toJson(
+                ['message' => $data, 'stamps' => self::encodeStamps($envelope)] + $destination->toPayload(),
+            );
         } catch (\Exception $error) {
-            throw new \InvalidArgumentException(sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()), 0, $error);
+            throw new \InvalidArgumentException(
+                sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()),
+                0,
+                $error,
+            );
         }
         [$aggregateType, $aggregateId] = $this->aggregates?->find($message) ?? ['message', $id];
 
@@ -49,19 +62,33 @@ final class OutboxMessageFactory
         }
         // A row keeps the type of its message, also if it holds the integration event.
         $mapping = $this->whitelist->findMapping($row->type);
-        $class = null !== $mapping && $mapping::eventType() === ($payload['message']['@class'] ?? null) ? $mapping::eventType() : $row->type;
+        $class =
+            null !== $mapping && $mapping::eventType() === ($payload['message']['@class'] ?? null)
+                ? $mapping::eventType()
+                : $row->type;
         $forbidden = $this->whitelist->allows($row->type)
             ? $this->nestedClasses->findForbidden($class, Decoder::classesIn([$payload['message'], $payload['stamps']]))
             : [$row->type];
         if ([] !== $forbidden) {
-            throw new \UnexpectedValueException(sprintf('The payload has a "%s", which is not on the whitelist. If it belongs there, add a %s for it.', $forbidden[0], Route::class));
+            throw new \UnexpectedValueException(
+                sprintf(
+                    'The payload has a "%s", which is not on the whitelist. If it belongs there, add a %s for it.',
+                    $forbidden[0],
+                    Route::class,
+                ),
+            );
         }
         $message = Decoder::decode($payload['message']);
-        if (!$message instanceof $class) {
-            throw new \UnexpectedValueException(sprintf('The payload is a "%s", not a "%s".', get_debug_type($message), $row->type));
+        if (!($message instanceof $class)) {
+            throw new \UnexpectedValueException(
+                sprintf('The payload is a "%s", not a "%s".', get_debug_type($message), $row->type),
+            );
         }
         // An integration event has the id in its body, so its consumers do not need the stamp's class.
-        $envelope = new Envelope($message, [...Decoder::decode($payload['stamps']), ...($class === $row->type ? [new EventIdStamp($row->id)] : [])]);
+        $envelope = new Envelope($message, [
+            ...Decoder::decode($payload['stamps']),
+            ...$class === $row->type ? [new EventIdStamp($row->id)] : [],
+        ]);
 
         return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
     }
@@ -71,7 +98,9 @@ final class OutboxMessageFactory
     {
         $mapping = $this->whitelist->findMapping($message::class);
 
-        return null !== $mapping && $mapping::type() === $message::class && $mapping::isPublished() ? $mapping::toEvent($message, $id) : $message;
+        return null !== $mapping && $mapping::type() === $message::class && $mapping::isPublished()
+            ? $mapping::toEvent($message, $id)
+            : $message;
     }
 
     /** Stamps that are not sendable are kept too, since transports read them: AmqpStamp has the routing key. */
@@ -85,7 +114,7 @@ final class OutboxMessageFactory
                 }
             } catch (\Exception $error) {
                 // One that holds a closure or a connection only has a meaning in this process.
-                if (!$stamp instanceof NonSendableStampInterface) {
+                if (!($stamp instanceof NonSendableStampInterface)) {
                     throw $error;
                 }
             }
@@ -94,7 +123,9 @@ final class OutboxMessageFactory
         return $encoded;
     }
 
-    /** A delay counts from the dispatch, so the time in the outbox is deducted. The age may be up to a second too high. */
+    /**
+     * A delay counts from the dispatch, so the time in the outbox is deducted. The age may be up to a second too high.
+     */
     private static function withRemainingDelay(Envelope $envelope, int $ageInSeconds): Envelope
     {
         $delay = $envelope->last(DelayStamp::class)?->getDelay();

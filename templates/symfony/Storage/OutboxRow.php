@@ -18,12 +18,18 @@ final class OutboxRow
         public string $payload,
         public int $attempts,
         public int $ageInSeconds,
-    ) {
-    }
+    ) {}
 
     /** @param string $payload JSON */
-    public static function create(string $id, string $type, string $aggregateType, string $aggregateId, string $payload, int $attempts = 0, int $ageInSeconds = 0): self
-    {
+    public static function create(
+        string $id,
+        string $type,
+        string $aggregateType,
+        string $aggregateId,
+        string $payload,
+        int $attempts = 0,
+        int $ageInSeconds = 0,
+    ): self {
         return new self($id, $type, $aggregateType, $aggregateId, $payload, $attempts, $ageInSeconds);
     }
 }

@@ -47,7 +47,10 @@ final class WrittenEntities implements ResetInterface
     public function onFlush(): void
     {
         $unit = $this->entityManager->getUnitOfWork();
-        $changed = [...array_values($unit->getScheduledEntityUpdates()), ...array_values($unit->getScheduledEntityDeletions())];
+        $changed = [
+            ...array_values($unit->getScheduledEntityUpdates()),
+            ...array_values($unit->getScheduledEntityDeletions()),
+        ];
         if ([] !== $changed || [] !== $unit->getScheduledEntityInsertions()) {
             $this->forgetEarlier($this->isSpent);
         }
@@ -66,7 +69,8 @@ final class WrittenEntities implements ResetInterface
      *
      * @param array<string, string> $values by name
      *
-     * @return iterable<array{class-string, string, int, string|null}> the class, the id, the state, and the name of the value
+     * @return iterable<array{class-string, string, int, string|null}> the class, the id, the state, and the name of the
+     *                                                                 value
      */
     public function find(array $values): iterable
     {
@@ -76,7 +80,9 @@ final class WrittenEntities implements ResetInterface
             $only = $this->flushed[$class] ?? $loaded[$class];
             foreach ($values + (1 === \count($only) ? ['' => array_key_first($only)] : []) as $name => $value) {
                 $id = isset($this->flushed[$class][$value]) ? $value : $this->keys[$class][$value] ?? $value;
-                $state = $this->flushed[$class][$id] ?? (isset($loaded[$class][$id]) ? $this->pendingState($loaded[$class][$id]) : null);
+                $state =
+                    $this->flushed[$class][$id] ??
+                    (isset($loaded[$class][$id]) ? $this->pendingState($loaded[$class][$id]) : null);
                 if (null !== $state) {
                     yield [$class, (string) $id, $state, '' === $name ? null : (string) $name];
                 }
@@ -84,10 +90,16 @@ final class WrittenEntities implements ResetInterface
         }
     }
 
-    /** DBAL does not report a commit, so outside a scope a write that follows a stored message is taken for the next transaction. */
+    /**
+     * DBAL does not report a commit, so outside a scope a write that follows a stored message is taken for the next
+     * transaction.
+     */
     private function forgetEarlier(bool $followsMessage): void
     {
-        if (!$this->scopes->isOpen() && ($followsMessage || !$this->entityManager->getConnection()->isTransactionActive())) {
+        if (
+            !$this->scopes->isOpen() &&
+            ($followsMessage || !$this->entityManager->getConnection()->isTransactionActive())
+        ) {
             $this->reset();
         }
     }
@@ -108,13 +120,19 @@ final class WrittenEntities implements ResetInterface
         $id = implode(' ', array_map([self::class, 'toText'], $unit->getEntityIdentifier($entity)));
         $this->flushed[$class][$id] ??= $state;
         foreach ($unit->getOriginalEntityData($entity) as $field => $value) {
-            if ($metadata->hasField($field) && ($metadata->isUniqueField($field) || 'uuid' === $field) && null !== $key = self::toText($value)) {
+            if (
+                $metadata->hasField($field) &&
+                ($metadata->isUniqueField($field) || 'uuid' === $field) &&
+                null !== ($key = self::toText($value))
+            ) {
                 $this->keys[$class][$key] = $id;
             }
         }
     }
 
-    /** A message may be dispatched before the flush. Computing a change set here would hide the change from that flush. */
+    /**
+     * A message may be dispatched before the flush. Computing a change set here would hide the change from that flush.
+     */
     private function pendingState(object $entity): int
     {
         $unit = $this->entityManager->getUnitOfWork();

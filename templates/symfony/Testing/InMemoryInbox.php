@@ -14,9 +14,7 @@ final class InMemoryInbox implements InboxInterface
     private array $handled = [];
 
     /** @param bool $skipsDuplicates by the message's own `eventId`; off by default, since tests often reuse one id */
-    public function __construct(private bool $skipsDuplicates = false)
-    {
-    }
+    public function __construct(private bool $skipsDuplicates = false) {}
 
     public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
     {

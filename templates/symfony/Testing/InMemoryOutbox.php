@@ -11,16 +11,17 @@ use App\Outbox\OutboxInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBusInterface;
 
-/** An outbox for tests. It needs no database and holds nothing back: what a scope dispatches reaches the test's bus at once. */
+/**
+ * An outbox for tests. It needs no database and holds nothing back: what a scope dispatches reaches the test's bus at
+ * once.
+ */
 final class InMemoryOutbox implements OutboxInterface
 {
     /** @var list<object> */
     private array $messages = [];
 
     /** @param MessageBusInterface|null $relayTo gets the envelopes of store() that only the relay would send */
-    public function __construct(private ?MessageBusInterface $relayTo = null)
-    {
-    }
+    public function __construct(private ?MessageBusInterface $relayTo = null) {}
 
     /** @return list<object> the messages that store() and publishThrough() were given */
     public function messages(): array
@@ -42,13 +43,23 @@ final class InMemoryOutbox implements OutboxInterface
         return $envelope;
     }
 
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function dualPublish(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         return $work();
     }
 
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function storeOnly(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         return $work();
     }
 
@@ -63,14 +74,16 @@ final class InMemoryOutbox implements OutboxInterface
         ClientCall::invoke($client, $method, $arguments);
     }
 
-    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
-    {
+    public function transactional(
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
         return $work();
     }
 
-    public function commitSoFar(): void
-    {
-    }
+    public function commitSoFar(): void {}
 
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */
     private static function findPort(string $type): ?object
