@@ -11,13 +11,14 @@ import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
-import { PLAIN_TRANSACTION } from './php/planner.js';
 import { provePhp } from './php/verify.js';
 import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { prove } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
 import { changed, toChanges, type Promised } from './engine/proof.js';
+import { breakLongLines } from './php/source/long-lines.js';
+import { PLAIN_TRANSACTION } from './php/planner.js';
 
 /** A rewrite that is proved, or the reasons why there is none. */
 export interface Prepared {
@@ -146,7 +147,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   const isOfPhp = isPhp(step.subject.file);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
   const changes = isOfPhp
-    ? plain
+    ? plain.map((change) => breakLongLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
   const proof = (isOfPhp ? provePhp : prove)({
     workspace: input.workspace,

@@ -30,7 +30,7 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
     const [old = [], kept = []] = [before, after].map((text) => {
       const tree = parseFile(file, text);
       // `publishThrough` and `publishWith` name the method that they call.
-      const named = [...text.matchAll(/->publish(?:Through\(|With\([^,]+, )[^,]+, '(\w+)'/g)].map(
+      const named = [...text.matchAll(/->publish(?:Through\(|With\([^,]+,)[^,]+,\s*'(\w+)'/g)].map(
         ([, name = '']) => name,
       );
       return [...findAll([tree.root], isCall).map((call) => nameOf(tree, call)), ...named].filter((name) =>

@@ -1,6 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import type { Range } from '../../../ir/facts.js';
 import type { Verdict } from '../../engine/verdict.js';
 import { isTail } from './flow.js';
 import { indentableLines, indentAt, indentUnit, insert, replace, startsLine, withComments } from './layout.js';
@@ -139,20 +140,44 @@ export function wrapRegion(region: Region, { uses, result }: Captures, wrappers:
   const hasValue = findOwn(statements, ({ type, children }) => type === 'return_statement' && children.length > 0);
   const isValued = hasValue.length > 0 || result !== null;
   const declared = sourceOf(file, fieldOf(fn, 'return_type'));
+  const returned = findReturnOf(region, result);
+  const assigned = findLastAssignment(region, result);
   const head = closureHead(uses, !isValued ? 'void' : result === null ? declared : '');
   const lead = (depth: number): string =>
-    !isValued ? '' : depth === 0 && result !== null ? `${result} = ` : 'return ';
+    !isValued ? '' : depth === 0 && result !== null && returned === null ? `${result} = ` : 'return ';
   const mustReturn = region.returns && !isValued && !isTail(statements.at(-1) ?? fn, fn);
   return [
     ...surround(
       region,
       wrappers.map(({ open }, depth) => `${lead(depth)}${open}${head}`),
-      result === null ? [] : ['', `return ${result};`],
+      result === null || assigned !== null ? [] : ['', `return ${result};`],
       wrappers.map(({ close }) => `}${close};`),
       mustReturn ? ['', 'return;'] : [],
     ),
     ...region.continues.map((node) => replace(file, { start: node.start, end: node.end }, 'return;')),
+    ...(assigned === null ? [] : [replace(file, assigned, 'return ')]),
+    ...(returned === null ? [] : [replace(file, returned, '')]),
   ];
+}
+
+/** Finds a `return $result;` directly after the region, with the space before it. The call can be returned instead. */
+function findReturnOf(region: Region, result: string | null): Range | null {
+  const { file, fn, statements } = region;
+  const block = statements[0]?.parent;
+  const next = block?.children.find(({ start }) => start >= region.end);
+  if (result === null || next === undefined || childOfType(fn, 'reference_modifier') !== undefined) return null;
+  const range = { start: withComments(file, region).end, end: withComments(file, next).end };
+  return sourceOf(file, range).trim() === `return ${result};` ? range : null;
+}
+
+/** Finds the `$result = ` with which the region's last statement begins. Its value can be returned instead. */
+function findLastAssignment({ file, statements }: Region, result: string | null): Range | null {
+  const last = statements.at(-1);
+  const assignment = last?.type === 'expression_statement' ? last.children[0] : undefined;
+  const value = assignment?.type === 'assignment_expression' ? fieldOf(assignment, 'right') : undefined;
+  if (result === null || assignment === undefined || value === undefined) return null;
+  const range = { start: assignment.start, end: value.start };
+  return sourceOf(file, range) === `${result} = ` ? range : null;
 }
 
 /** Puts lines around a region and indents it: one level for each opening line. `last` ends the innermost block. */

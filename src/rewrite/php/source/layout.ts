@@ -50,7 +50,7 @@ export function withComments(file: PhpFile, range: Range): Range {
   return { start, end };
 }
 
-const LITERALS = /^(?:string|encapsed_string|heredoc|nowdoc|shell_command_expression)$/;
+export const LITERALS = /^(?:string|encapsed_string|heredoc|nowdoc|shell_command_expression)$/;
 
 /** Returns the start of each line after the first of a range that may be indented: not blank, and not inside a string. */
 export function indentableLines(file: PhpFile, { start, end }: Range): readonly number[] {
