@@ -19,6 +19,8 @@ const PUBLISHERS: Partial<Record<LibraryType, Publisher>> = {
   'enqueue-producer': { bus: 'enqueue', methods: ['send'], destination: [] },
 };
 
+export const BROKER_BUSES: ReadonlySet<string> = new Set(Object.values(PUBLISHERS).map(({ bus }) => bus));
+
 export const BROKER_METHODS: readonly string[] = Object.values(PUBLISHERS).flatMap(({ methods }) => methods);
 
 /** The interfaces by which these libraries call a consumer, and the method. */

@@ -1,0 +1,74 @@
+// Writes the table of stacks in docs/supported-stacks.md from the registries that the commands use. Build first.
+// `--print` prints the page instead.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { adapters } from '../dist/src/adapters/registry.js';
+import { BROKER_BUSES } from '../dist/src/analysis/models/symfony/brokers.js';
+import { ormIds } from '../dist/src/core/config.js';
+import { migrationTools } from '../dist/src/migrations/registry.js';
+import { capturedBuses } from '../dist/src/rewrite/typescript/stacks/buses.js';
+import { ormRewriters } from '../dist/src/rewrite/typescript/stacks/orms.js';
+import { repeatedBuses } from '../dist/src/rewrite/typescript/stacks/repeated-clients.js';
+import { hasInboxCodemod } from '../dist/src/rewrite/typescript/stacks/supported.js';
+import { hasCodeFor, hasScopeFor } from '../dist/src/templates/variants.js';
+
+/** Where the id does not say enough. */
+const labels = {
+  typeorm: 'TypeORM',
+  'mikro-orm': 'MikroORM',
+  prisma: 'Prisma',
+  sequelize: 'Sequelize',
+  drizzle: 'Drizzle',
+  kysely: 'Kysely',
+  knex: 'Knex, Objection',
+  mongoose: 'Mongoose',
+  doctrine: 'Doctrine',
+  kafkajs: "kafkajs (also Confluent's client)",
+  bullmq: 'bullmq (also Bull)',
+};
+
+const word = (isSupported) => (isSupported ? 'yes' : 'no');
+
+function ormRow(orm) {
+  const isPhp = orm === 'doctrine';
+  const rewrites = word(isPhp || (ormRewriters.some(({ id }) => id === orm) && hasScopeFor({ orm, database: null })));
+  const migrates = orm.startsWith('mongo') || migrationTools.some(({ id }) => id === orm);
+  const relay = word(isPhp || hasCodeFor({ orm }));
+  return [labels[orm] ?? orm, isPhp ? 'Symfony' : 'Node', 'yes', rewrites, rewrites, relay, migrates ? 'yes' : 'your tool'];
+}
+
+/** The relay sends a message in the way that the rewrite has stored it. */
+function busRow(buses, platform, way) {
+  const inbox = word(buses.every((bus) => hasInboxCodemod({ bus })));
+  return [buses.map((bus) => labels[bus] ?? bus).join(', '), platform, 'yes', way, inbox, way, '–'];
+}
+
+const publishes = adapters.flatMap(({ effects = [] }) => effects).filter(({ effect, transport }) => effect === 'publish' && transport !== 'in-process');
+const buses = [...new Set(publishes.map(({ bus }) => bus))].sort();
+const others = buses.filter((bus) => !capturedBuses.has(bus));
+const subscribed = new Set(adapters.flatMap(({ subscribers = [] }) => subscribers.map(({ bus }) => bus)));
+
+/** SNS and EventBridge have no subscribers of their own: they deliver to a queue. */
+const withoutInbox = (row) => row.with(4, '–');
+
+const rows = [
+  ['ORM or bus', 'Platform', '`scan`', '`rewrite`', '`inbox`', '`relay`', '`migration`'],
+  Array(7).fill('---'),
+  ...ormIds.map(ormRow),
+  ['[Other ORMs and databases](#orms-and-databases-that-scan-reads-on-node)', 'Node', 'yes', 'no', 'no', 'no', 'your tool, for SQL'],
+  ...buses.filter((bus) => capturedBuses.has(bus)).map((bus) => {
+    const row = busRow([bus], 'Node', 'yes');
+    return subscribed.has(bus) ? row : withoutInbox(row);
+  }),
+  busRow(['messenger'], 'Symfony', 'yes'),
+  busRow([...BROKER_BUSES], 'Symfony', 'repeated call'),
+  busRow(others.filter((bus) => repeatedBuses.test(bus)), 'Node', 'repeated call'),
+  busRow(others.filter((bus) => !repeatedBuses.test(bus)), 'Node', 'your wrapper'),
+];
+
+const file = new URL('../docs/supported-stacks.md', import.meta.url);
+const table = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+const [head, tail] = readFileSync(file, 'utf8').split(/(?<=<!-- stacks: .* -->)[^]*(?=<!-- \/stacks -->)/);
+if (tail === undefined) throw new Error('docs/supported-stacks.md lacks the comments around its table of stacks.');
+const page = `${head}\n\n${table}\n${tail}`;
+if (process.argv.includes('--print')) process.stdout.write(page);
+else writeFileSync(file, page);
