@@ -13,12 +13,14 @@ import { nearest } from './symbols/candidates.js';
 import { isInFolder } from '../workspace/paths.js';
 import { outerFolders } from '../workspace/php-sources.js';
 
-/** The generated classes, each with a method by which it is told from a hand-written class of that name. */
+/** The generated classes, each with a text by which it is told from a hand-written class of that name. */
 const GENERATED = [
-  { file: 'Outbox.php', method: 'function dualPublish(', kind: 'outbox' },
-  { file: 'Inbox.php', method: 'function handleOnce(', kind: 'inbox' },
-  { file: 'OutboxInterface.php', method: 'function dualPublish(', kind: 'outbox' },
-  { file: 'InboxInterface.php', method: 'function handleOnce(', kind: 'inbox' },
+  { file: 'Outbox.php', sign: 'function dualPublish(', kind: 'outbox' },
+  { file: 'Inbox.php', sign: 'function handleOnce(', kind: 'inbox' },
+  { file: 'OutboxInterface.php', sign: 'function dualPublish(', kind: 'outbox' },
+  { file: 'InboxInterface.php', sign: 'function handleOnce(', kind: 'inbox' },
+  { file: 'OutboxInterface.php', sign: 'OutboxMethods', kind: 'outbox' },
+  { file: 'InboxInterface.php', sign: 'InboxMethods', kind: 'inbox' },
 ] as const;
 
 export interface GeneratedClass {
@@ -30,7 +32,7 @@ export interface GeneratedClass {
 export function findGeneratedClasses(workspace: Workspace): readonly GeneratedClass[] {
   return workspace.files().flatMap((file) =>
     GENERATED.filter(
-      (each) => file.endsWith(`/${each.file}`) && workspace.read(file)?.includes(each.method) === true,
+      (each) => file.endsWith(`/${each.file}`) && workspace.read(file)?.includes(each.sign) === true,
     ).map(({ kind }) => ({
       folder: posix.dirname(file),
       name: declaredClass(file, workspace.read(file) ?? ''),

@@ -213,7 +213,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     )
     .option('--manual', 'also write store or isFirstDelivery, for code that you change by hand')
     .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
-    .option('--no-tests', 'without the test that Vitest or Jest runs on a database of yours')
+    .option('--no-tests', 'without the test that runs on a database of yours')
     .option('--concurrently', 'make the index of a table that is in use without a lock on it (PostgreSQL)')
     .option('--db <url>', 'connection string of a database that has the table: what it lacks is added')
     .action((role, { table: tableName, tests, ...options }) =>

@@ -21,6 +21,7 @@ import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 import { missingTableCode } from '../templates/table-code.js';
+import { classFile, placedName } from '../templates/symfony/layout.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */
@@ -101,7 +102,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `${known.config.orm === 'doctrine' ? `'${known.config.outbox}/Outbox.php' is missing` : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
+        `${known.config.orm === 'doctrine' ? `'${classFile(known.config, 'Outbox.php')}' is missing` : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)
@@ -240,7 +241,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
     return [
       gateReason(
         'no-relay',
-        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? 'Relay' : 'relay'}' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
+        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
       ),
     ];
   const figures = outboxFigures(facts, service);

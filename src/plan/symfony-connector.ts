@@ -2,7 +2,7 @@ import { readMessengerRouting, type MessengerRouting } from '../analysis/messeng
 import type { ServiceConfig } from '../core/config.js';
 import type { Reason } from '../core/outcome.js';
 import { connectorRenames } from '../templates/connector.js';
-import { outboxNamespace } from '../templates/symfony/application.js';
+import { generatedClassName } from '../templates/symfony/application.js';
 import { readSymfonyRoutes, shortName } from '../templates/symfony/whitelist.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -30,7 +30,7 @@ export function planSymfonyConnector(workspace: Workspace, service: ServiceConfi
       mayBeKafka(scheme) && /^[\w.-]{1,249}$/.test(topic) ? [[name, topic] as const] : [],
     ),
   );
-  const serializer = `${outboxNamespace(workspace, service) ?? ''}\\Messenger\\DebeziumSerializer`;
+  const serializer = generatedClassName(workspace, service, 'Messenger/DebeziumSerializer');
   const file = joinPath(service.root, 'deploy/outbox-connector.json');
   const checked = findRoutedMessages(workspace, service, messenger).map((message) => {
     const used = [...topics].filter(([name]) => message.transports.includes(name));

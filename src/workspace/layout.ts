@@ -44,7 +44,7 @@ export function nameInLayout(service: Layout, file: string): string {
 
 /** Sets `runtime` to where the code is, or else is to go. A service with code in the flat layout gets none. */
 export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceConfig): ServiceConfig {
-  if (service.orm === 'doctrine') return service;
+  if (service.orm === 'doctrine') return { ...withoutRuntime(service), ...symfonyLayout(workspace, service.outbox) };
   const { runtime = ownRuntime(service), runtimeImport: _, ...flat } = service;
   const hasCode = (folder: string): boolean =>
     ['rows', 'store', 'inbox', 'scope'].some((name) =>
@@ -64,4 +64,14 @@ export function withoutUsualRuntime(service: ServiceConfig): ServiceConfig {
 
 export function withoutRuntime({ runtime: _, runtimeImport: __, ...service }: ServiceConfig): ServiceConfig {
   return service;
+}
+
+/** PSR-4 ties the run time of a Symfony service to its namespace, so it is never shared. */
+export function symfonyLayout(workspace: Pick<Workspace, 'read'>, outbox: string): Layout {
+  const hasCode = (folder: string): boolean =>
+    ['Scope/Scopes.php', 'Messenger/OutboxSendersLocator.php'].some(
+      (name) => workspace.read(joinPath(folder, name)) !== null,
+    );
+  const runtime = joinPath(outbox, 'Runtime');
+  return hasCode(outbox) && !hasCode(runtime) ? { outbox } : { outbox, runtime };
 }

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
-/** The arguments of a publish that does not go through Messenger, in a form that can be stored. */
+/** The arguments of a publish that does not go through Messenger. Stored rows name this class, so keep its name. */
 final class ClientCall
 {
     // These classes need not be installed.

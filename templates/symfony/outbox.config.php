@@ -22,20 +22,24 @@ return static function (ContainerConfigurator $container): void {
     $services->load('App\\Outbox\\', '../../src/Outbox/')
         ->exclude('../../src/Outbox/Testing/');
 
+    // Inside dualPublish() or storeOnly(), hands messages to the outbox in place of their transports.
     $services->set('outbox.senders_locator', OutboxSendersLocator::class)
         ->decorate('messenger.senders_locator')
         ->arg('$outboxSenders', service('outbox.senders_locator.inner'));
 
+    // On every bus: gives the inbox the id of a received message, and sends what waited for a commit.
     $services->set('outbox.middleware', OutboxMiddleware::class)
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
 
+    // The classes in Routes/, which name the messages that the relay may send.
     $services->set('outbox.routes', ServiceLocator::class)
         ->factory('current')
         ->autowire(false)
         ->autoconfigure(false)
         ->args([[tagged_locator('outbox.route')]]);
 
+    // Lets a rollback release the lock of a DeduplicateStamp.
     $services->set('outbox.deduplication', ServiceLocator::class)
         ->autowire(false)
         ->autoconfigure(false)

@@ -10,18 +10,21 @@ services:
         # This leaves each interface one implementation, which Symfony then autowires.
         exclude: '../../src/Outbox/Testing/'
 
+    # Inside dualPublish() or storeOnly(), hands messages to the outbox in place of their transports.
     outbox.senders_locator:
         class: App\Outbox\Messenger\OutboxSendersLocator
         decorates: messenger.senders_locator
         arguments:
             $outboxSenders: '@outbox.senders_locator.inner'
 
+    # On every bus: gives the inbox the id of a received message, and sends what waited for a commit.
     outbox.middleware:
         class: App\Outbox\Messenger\OutboxMiddleware
         decorates: messenger.middleware.dispatch_after_current_bus
         arguments:
             $inner: '@outbox.middleware.inner'
 
+    # The classes in Routes/, which name the messages that the relay may send.
     outbox.routes:
         class: Symfony\Component\DependencyInjection\ServiceLocator
         factory: current
@@ -29,6 +32,7 @@ services:
         autoconfigure: false
         arguments: [[!tagged_locator outbox.route]]
 
+    # Lets a rollback release the lock of a DeduplicateStamp.
     outbox.deduplication:
         class: Symfony\Component\DependencyInjection\ServiceLocator
         autowire: false

@@ -26,7 +26,11 @@ const delivered = () => detectServices(workspace()).flatMap((service) => findCon
 
 function allow(messages: readonly string[], ports: readonly string[]): void {
   mkdirSync(path.join(root, 'src/Outbox/Routes'), { recursive: true });
-  const { newFiles } = symfonyRuntimeChanges(workspace(), { root: '.', outbox: 'src/Outbox' }, { messages, ports });
+  const { newFiles } = symfonyRuntimeChanges(
+    workspace(),
+    { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' },
+    { messages, ports },
+  );
   for (const { file, content } of newFiles) writeFileSync(path.join(root, file), content);
 }
 
@@ -60,7 +64,7 @@ test.each([
 
 test('tells the limits, and counts a type as delivered only with its serializer and topic, and without a port', async () => {
   const routing = { 'App\\Order\\*': 'events' };
-  const serializer = 'App\\Outbox\\Messenger\\DebeziumSerializer';
+  const serializer = 'App\\Outbox\\Runtime\\Messenger\\DebeziumSerializer';
   configure(routing);
   expect((await connector('--write')).stdout).toMatch(/DebeziumSerializer\.php[^]*Set its 'serializer'[^]*DelayStamp/);
   expect((await connector('--write')).stdout).toContain('nothing to do');

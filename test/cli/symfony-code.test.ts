@@ -8,6 +8,7 @@ import { readGenerated, writeGenerated } from '../../src/workspace/generated.js'
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 
@@ -35,7 +36,7 @@ const base: Files = {
   'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
   'src/Kernel.php': '<?php\n\nnamespace App;\n\nclass Kernel\n{\n}\n',
 };
-const placed = { root: '.', outbox: 'src/Outbox' };
+const placed = { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' };
 
 function project(files: Files = {}) {
   const root = temporaryProject({ ...base, ...files });
@@ -60,7 +61,7 @@ describe('migration', () => {
       code: 0,
       stderr: expect.stringContaining("'Acme\\Shop\\Outbox\\EventIdStamp'"),
     });
-    expect(shop.read('src/Shop/Outbox/Outbox.php')).toContain('namespace Acme\\Shop\\Outbox;');
+    expect(shop.read('src/Shop/Outbox/Runtime/Outbox.php')).toContain('namespace Acme\\Shop\\Outbox\\Runtime;');
     expect(shop.read('config/packages/outbox.yaml')).toContain("resource: '../../src/Shop/Outbox/'");
   });
 
@@ -72,7 +73,6 @@ describe('migration', () => {
 
   test('adds no outbox to the shared classes of an earlier release', async () => {
     const shop = project();
-    await shop.run('migration', 'inbox', '--write');
     shop.write('src/Outbox/Scope/Scopes.php', '<?php final class Scopes {}');
     expect(await shop.run('migration', 'outbox', '--write', '--format', 'json')).toMatchObject({
       code: 1,
@@ -91,7 +91,7 @@ describe('migration', () => {
     const again = await shop.run('migration', 'outbox', '--write');
     expect(again.code).toBe(0);
     expect(again.stdout).not.toMatch(/migrations\/|Entity/);
-    expect([shop.has('src/Outbox/Outbox.php'), shop.has('config/packages/outbox.yaml')]).toEqual([true, true]);
+    expect([shop.has('src/Outbox/Runtime/Outbox.php'), shop.has('config/packages/outbox.yaml')]).toEqual([true, true]);
     expect((await shop.run('migration', 'outbox', '--write')).stdout).toContain('nothing to do');
   });
 
@@ -110,24 +110,27 @@ describe('migration', () => {
   });
 
   test("refuses to build on a class of the project's own, and keeps edits of a generated one", async () => {
-    const shop = project({ 'src/Outbox/Outbox.php': '<?php // ours\n' });
+    const shop = project({ 'src/Outbox/Runtime/Outbox.php': '<?php // ours\n' });
     expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('file-exists'),
     });
     expect(shop.has('migrations')).toBe(false);
-    shop.remove('src/Outbox/Outbox.php');
+    shop.remove('src/Outbox/Runtime/Outbox.php');
     await shop.run('migration', 'outbox', '--write');
-    const edited = `${shop.read('src/Outbox/EventId.php')}// edited\n`;
-    shop.write('src/Outbox/EventId.php', edited);
+    const edited = `${shop.read('src/Outbox/Runtime/EventId.php')}// edited\n`;
+    shop.write('src/Outbox/Runtime/EventId.php', edited);
     expect((await shop.run('migration', 'inbox', '--write')).code).toBe(0);
-    expect([shop.has('src/Outbox/Inbox.php'), shop.read('src/Outbox/EventId.php')]).toEqual([true, edited]);
+    expect([shop.has('src/Outbox/Runtime/Inbox.php'), shop.read('src/Outbox/Runtime/EventId.php')]).toEqual([
+      true,
+      edited,
+    ]);
   });
 
   test("does not take 'eventId' for a message's identity where an entity is called Event", async () => {
     const shop = project({ 'src/Entity/Event.php': '<?php\nnamespace App\\Entity;\n#[ORM\\Entity]\nclass Event {}\n' });
     await shop.run('migration', 'inbox', '--write');
-    expect(shop.read('src/Outbox/EventId.php')).toContain('PROPERTY = null;');
+    expect(shop.read('src/Outbox/OutboxSettings.php')).toContain('PROPERTY = null;');
   });
 });
 
@@ -193,7 +196,11 @@ describe('relay', () => {
       code: 2,
       stderr: expect.stringContaining("'--leader etcd' does not apply"),
     });
-    expect(shop.has('src/Outbox/Relay')).toBe(false);
+    expect(await shop.run('relay', '--with', 'wake-up')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('ordering'),
+    });
+    expect(shop.has('src/Outbox/Runtime/Relay')).toBe(false);
   });
 
   test('warns of a serializer that may drop the event id, and is written once', async () => {
@@ -207,13 +214,60 @@ describe('relay', () => {
     expect(await shop.run('relay', '--write')).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(
-        /DispatchCommand\.php[^]*deploy\/outbox-relay\.yaml[^]*Warning: The transport 'async'/,
+        /DispatchCommand\.php[^]*deploy\/outbox-relay\.service[^]*Warning: The transport 'async'/,
       ),
       stderr: expect.stringContaining('app:outbox:dispatch'),
     });
     expect((await shop.run('relay', '--write')).stdout).toContain('nothing to do');
     expect((await shop.run('update')).stdout).toContain('up to date');
   });
+});
+
+describe('a new project with one route, an inbox and a relay', () => {
+  async function generate() {
+    const shop = project(composer({ 'symfony/lock': '7.2.*' }));
+    for (const role of ['outbox', 'inbox']) await shop.run('migration', role, '--write');
+    const { newFiles } = symfonyRuntimeChanges(memoryWorkspace(base), placed, { messages: ['App\\Placed'], ports: [] });
+    for (const { file, content } of newFiles) shop.write(file, content);
+    await shop.run('relay', '--deploy', 'supervisor', '--write');
+    return { ...shop, files: (name: RegExp) => [...readTree(shop.root).keys()].filter((file) => name.test(file)) };
+  }
+
+  test('has at most 150 lines outside its run time', async () => {
+    const shop = await generate();
+    const own = shop.files(/^src\/Outbox\/(?!Runtime).*php$|outbox\.yaml$/);
+    expect(own.map(shop.read).join('').split('\n').length).toBeLessThanOrEqual(150);
+  });
+
+  test('gets a part only when it asks for it or uses it, and keeps it', async () => {
+    const shop = await generate();
+    const parts = (): string[] =>
+      shop
+        .files(/OrderedRows|LockLeader|BackPressure|InMemory|ClientCall|outbox-relay\./)
+        .map((file) => path.basename(file))
+        .sort();
+    expect(parts()).toEqual(['outbox-relay.supervisord.conf']);
+    expect(shop.files(/\.php$/).filter((file) => shop.read(file).includes('ClientCall'))).toEqual([]);
+
+    await shop.run('relay', '--with', 'ordering', '--write');
+    shop.remove('src/Outbox/Runtime/Relay/OrderedRows.php');
+    shop.write('tests/BillTest.php', '<?php new InMemoryInbox(); new AMQPExchange();');
+    await shop.run('update', '--write');
+    expect(parts()).toEqual([
+      'ClientCall.php',
+      'InMemoryInbox.php',
+      'OrderedRows.php',
+      'outbox-relay.supervisord.conf',
+    ]);
+    expect(shop.read('src/Outbox/Runtime/Outbox.php')).toContain('function publishWith(');
+  });
+});
+
+test('no class of the templates has a line of more than 120 characters', () => {
+  const long = [...readTree('templates/symfony')].filter(
+    ([file, text]) => file.endsWith('.php') && /.{121}/.test(text),
+  );
+  expect(long.map(([file]) => file)).toEqual([]);
 });
 
 describe('a project that stores OrderPlaced', () => {
@@ -225,7 +279,7 @@ use Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler;
 #[AsMessageHandler]
 final class Bill
 {
-    public function __construct(private EntityManagerInterface $em, private Outbox\\Inbox $inbox) {}
+    public function __construct(private EntityManagerInterface $em, private Outbox\\InboxInterface $inbox) {}
 
     public function __invoke(OrderPlaced $message): void
     {
@@ -244,7 +298,7 @@ final class Bill
       'src/Bill.php': handler(save),
       'src/PlaceOrder.php': php(`final class PlaceOrder
 {
-    public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em, private Outbox\\Outbox $outbox) {}
+    public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em, private Outbox\\OutboxInterface $outbox) {}
 
     public function __invoke(): void
     {
@@ -281,18 +335,18 @@ final class Bill
 test("update merges a newer template with the user's edits", async () => {
   const shop = project();
   await shop.run('migration', 'outbox', '--write');
-  const today = shop.read('src/Outbox/Outbox.php');
-  const older = today.replace('Never flushes.', 'An older comment.');
+  const today = shop.read('src/Outbox/OutboxSettings.php');
+  const older = today.replace('The property or getter', 'An older comment.');
   const workspace = openWorkspace(shop.root, { exclude: [] });
   const record = readGenerated(workspace, placed) ?? expect.unreachable();
   const { file, after } = writeGenerated(workspace, placed, {
     ...record,
-    files: new Map([...record.files, ['Outbox.php', older]]),
+    files: new Map([...record.files, ['OutboxSettings.php', older]]),
   });
   shop.write(file, after ?? '');
-  shop.write('src/Outbox/Outbox.php', `${older}// edited\n`);
+  shop.write('src/Outbox/OutboxSettings.php', `${older}// edited\n`);
   expect((await shop.run('update', '--write')).code).toBe(0);
-  expect(shop.read('src/Outbox/Outbox.php')).toBe(`${today}// edited\n`);
+  expect(shop.read('src/Outbox/OutboxSettings.php')).toBe(`${today}// edited\n`);
 });
 
 describe('init', () => {

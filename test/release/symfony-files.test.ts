@@ -1,11 +1,22 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ScanResult } from '../../src/index.js';
+import { outboxify } from '../cli/in-process.js';
 import { run, runOk } from './command-line.js';
-import { copyProject, readCutOver, readOriginals, readText, symfonyRelease as release } from './fixture.js';
+import { copyProject, editFile, readCutOver, readOriginals, readText, symfonyRelease as release } from './fixture.js';
 
-describe('the Symfony project of 0.2.0', () => {
-  it('has the same stages, baseline, cut-over and plan', async () => {
+const move = ['update', '--move-runtime', '--write'];
+
+describe.each(['as it is', 'with its run time moved'])('the Symfony project of 0.2.0, %s,', (state) => {
+  async function open(): Promise<string> {
     const project = copyProject({ release });
+    if (state !== 'as it is') await runOk(project, move);
+    return project;
+  }
+
+  it('has the same stages, baseline, cut-over and plan', async () => {
+    const project = await open();
     const { findings } = JSON.parse((await run(project, ['scan'])).stdout) as ScanResult;
     expect(findings.map(({ handler, stage }) => `${handler.name} ${stage}`).sort()).toEqual([
       'GuestController.changeEmail legacy',
@@ -21,11 +32,57 @@ describe('the Symfony project of 0.2.0', () => {
   });
 
   it('gets its original files back from the undo records', async () => {
-    const project = copyProject({ release });
+    const project = await open();
     for (const handler of ['GuestController.register', 'RoomService.close'])
       await runOk(project, ['rewrite', handler, '--undo', '--write']);
     for (const subscriber of ['NotifyGuest', 'PlanHousekeeping'])
       await runOk(project, ['inbox', `${subscriber}.__invoke`, '--undo', '--write']);
     for (const [file, original] of readOriginals(release)) expect(readText(project, file), file).toBe(original);
+  });
+});
+
+describe('the move of a Symfony run time', () => {
+  it('is only offered by update, takes the settings along, and leaves nothing to update', async () => {
+    const project = copyProject({ release });
+    expect((await outboxify(['update', '--write'], { cwd: project })).stderr).toContain('--move-runtime');
+    expect(existsSync(path.join(project, 'src/Outbox/Runtime'))).toBe(false);
+    editFile(project, 'src/Outbox/EventId.php', (text) => text.replace("= 'eventId'", '= null'));
+    editFile(project, 'src/Outbox/Messenger/EventIdSubscriber.php', (text) => text.replace('= []', "= ['async']"));
+    await runOk(project, move);
+    expect(readText(project, 'src/Outbox/OutboxSettings.php')).toMatch(/= null;[^]*= \['async'\];/);
+    expect(await runOk(project, move)).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+  });
+
+  it('overwrites an edit only when told to', async () => {
+    const project = copyProject({ release });
+    editFile(project, 'src/Outbox/Relay/Relay.php', (text) => `${text}// ours\n`);
+    expect(await run(project, move)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('runtime-edited') });
+    expect(existsSync(path.join(project, 'src/Outbox/Runtime'))).toBe(false);
+    await runOk(project, [...move, '--overwrite']);
+  });
+
+  it('follows each way to name a class, but not into another application', async () => {
+    const project = copyProject({ release });
+    const files = {
+      'src/Group.php': [
+        '<?php\nuse App\\Outbox\\{EventIdStamp, Inbox as Once};',
+        '<?php\nuse App\\Outbox\\EventIdStamp;\nuse App\\Outbox\\Runtime\\Inbox as Once;',
+      ],
+      'src/Relative.php': [
+        '<?php namespace App; Outbox\\EventId::of($a);',
+        '<?php namespace App; \\App\\Outbox\\Runtime\\EventId::of($a);',
+      ],
+      'src/Outbox/Own.php': [
+        '<?php namespace App\\Outbox; $a->Inbox instanceof Inbox;',
+        '<?php namespace App\\Outbox; $a->Inbox instanceof \\App\\Outbox\\Runtime\\Inbox;',
+      ],
+      'config/own.yaml': ['a: "@App\\\\Outbox\\\\Outbox"', 'a: "@App\\\\Outbox\\\\Runtime\\\\Outbox"'],
+      'other/composer.json': [readText(project, 'composer.json')],
+      'other/src/Other.php': ['<?php use App\\Outbox\\Outbox;'],
+    };
+    mkdirSync(path.join(project, 'other/src'), { recursive: true });
+    for (const [file, [before = '']] of Object.entries(files)) writeFileSync(path.join(project, file), before);
+    await runOk(project, move);
+    for (const [file, texts] of Object.entries(files)) expect(readText(project, file)).toBe(texts.at(-1));
   });
 });

@@ -100,6 +100,19 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
   });
 
+  it('reads its old rows and queued messages after the move of its run time', async () => {
+    const app = await openApp();
+    await app.deploy();
+    const before = await readEffects();
+    await (await app.serve()).post('/guests', { name: 'Ada', email: 'ada@example.com' });
+    await app.outboxify('update', '--move-runtime', '--write');
+    await app.deploy();
+    await app.console('app:outbox:test');
+    await (await app.serve()).post('/rooms/5/closure', { reason: 'painting' });
+    expect(await deliver(app)).toBe(5 + 2 * 2);
+    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+  });
+
   it('keeps its old rows pending at the cut-over, and the updated relay sends them after --unnoted deliver', async () => {
     const app = await openApp('database-before-cut-over.sql');
     rmSync(path.join(app.root, evidenceFile));

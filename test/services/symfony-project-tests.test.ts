@@ -49,7 +49,8 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
   });
 
   it('still see the dispatch when the bus is gone, and lose their double with the undo', async () => {
-    const [shop, file] = [new Shop(shopFiles(['Direct'])), 'tests/ExplicitTest.php'];
+    const usesDouble = { 'tests/doubles.php': '<?php return new App\\Outbox\\Runtime\\Testing\\InMemoryOutbox();' };
+    const [shop, file] = [new Shop({ ...shopFiles(['Direct']), ...usesDouble }), 'tests/ExplicitTest.php'];
     installVendor(shop.folder);
     await shop.rewrite('Direct.run', 'dual-publish');
     shop.write([{ file, before: null, after: testOf('ExplicitTest') }]);

@@ -17,7 +17,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the PHP relay on a partitione
     let shop: Shop;
     beforeAll(async () => {
       shop = await Shop.create(dialect, {
-        flags: { outbox: ['--partitions', 'procedure'] },
+        flags: { outbox: ['--partitions', 'procedure'], relay: ['--with', 'leader,low-priority'] },
         migrates: true,
         prepare: (root) => {
           const installed = execFileSync(php.url, ['test/services/doctrine/console.php', 'version'], {

@@ -147,7 +147,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
 
     it('commits a batch in which a transport rolled back its own transaction, as doctrine:// does on Symfony 6.4', async () => {
       await shop.run(String.raw`
-        $table = new Acme\Shop\Outbox\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Doctrine\Sql($this->em), new Acme\Shop\Outbox\Doctrine\Transactions($this->em));
+        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em), new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
         $table->withLocks(function () {
           $this->outbox->store(new OrderPlaced(1));
           $this->em->beginTransaction();
@@ -212,8 +212,8 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
     it('skips rows that another relay holds, and does not block a producer', async () => {
       await storeOrders(2);
       await shop.run(String.raw`
-        $transactions = new Acme\Shop\Outbox\Doctrine\Transactions($this->em);
-        $repository = new Acme\Shop\Outbox\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Doctrine\Sql($this->em), $transactions);
+        $transactions = new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em);
+        $repository = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em), $transactions);
         file_put_contents($file = getenv('WORK_DIR').'/third.php', '<?php $this->store(new Acme\Shop\Message\OrderPlaced(3));');
         $repository->withLocks(function () use ($repository, $file) {
           $repository->fetchPending(1, new DateTimeImmutable('2020-01-01'));

@@ -79,6 +79,7 @@ describe.skipIf(!php.available)('the generated PHP is wired into a project', () 
     await shop.outboxify('migration', 'inbox', '--database', 'sqlite', '--write');
     expect(await shop.console(['lint:container'])).toContain('[OK]');
     expect(await shop.console(['app:inbox:purge', '--days=1'])).toContain('Deleted 0');
+    expect(await shop.console(['app:outbox:test'])).toBe('ok      duplicate\n');
   });
 
   for (const [name, dialect, options] of projects) {
@@ -92,6 +93,7 @@ describe.skipIf(!php.available)('the generated PHP is wired into a project', () 
       expect(handled).toEqual([1, null]);
       const [legacy] = shop.sent();
       expect(await shop.outboxify('ops', 'show', legacy?.eventId ?? '')).toMatch(/Invoice {2}order 1/);
+      await shop.console(['app:outbox:test']);
       if (dialect === 'sqlite') return; // it has no relay
       await shop.relay();
       expect(shop.sent()).toEqual([legacy, legacy]);

@@ -31,7 +31,7 @@ describe('the explicit form', () => {
 
   it("passes no argument that an earlier release's store lacks", async () => {
     const shop = new Shop(shopFiles(['Direct']));
-    edit(shop, 'src/Outbox/Outbox.php', (text) => text.replace(', bool $alsoSends = false', ''));
+    edit(shop, 'src/Outbox/Runtime/Outbox.php', (text) => text.replace(', bool $alsoSends = false', ''));
     await shop.rewrite('Direct.run', 'dual-publish');
 
     expect(shop.read('Direct')).toContain('->store($message, [new DelayStamp(1000)]);');

@@ -134,7 +134,7 @@ describe('dual-publish', () => {
   it('names the tests that build the class, where the generated code has no interface', async () => {
     const files = { 'tests/DirectTest.php': '<?php new \\App\\Service\\Direct($em, $bus);' };
 
-    const shop = new Shop({ ...shopFiles(['Direct']), ...files });
+    const shop = new Shop({ ...shopFiles(['Direct']), ...files }, ['outbox', 'inbox'], 'flat');
     const file = 'src/Outbox/OutboxInterface.php';
     shop.write([{ file, before: shop.files().get(file) ?? null, after: null }]);
 
@@ -169,6 +169,6 @@ describe('inbox', () => {
     await shop.rewrite('Subject.__invoke', 'inbox');
 
     expect((await shop.rewrite('Subject.pay', 'outbox-only')).reasons).toEqual([]);
-    expect(shop.read('Subject')).toMatch(/function pay\(\) \{ .*storeOnly\(\[OrderPaid::class\]/);
+    expect(shop.read('Subject')).toMatch(/function pay\(\) \{ .*storeOnly\(\s*\[OrderPaid::class\]/);
   });
 });

@@ -92,7 +92,7 @@ describe('a shared transaction', () => {
       { name: '', body: `${FLUSH} ${READ} ${READ} ${FLUSH} ${SEND}`, files: onMariadb, outcome: '' },
       'inbox',
     );
-    const file = `src/Outbox/${name}`;
+    const file = `src/Outbox/Runtime/${name}`;
     const before = shop.files().get(file) ?? '';
     shop.write([{ file, before, after: before.replaceAll('$readCommitted', '$other') }]);
 

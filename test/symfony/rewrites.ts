@@ -32,12 +32,18 @@ export function shopFiles(services: readonly string[] | 'all'): Record<string, s
 export class Shop {
   readonly folder: string;
 
-  constructor(files: Readonly<Record<string, string>>, roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox']) {
+  constructor(
+    files: Readonly<Record<string, string>>,
+    roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox'],
+    layout: 'split' | 'flat' = 'split',
+  ) {
     this.folder = temporaryProject(files);
     const { workspace, config } = this.open();
-    const generated = resolveServices(workspace, config).flatMap((service) =>
-      roles.flatMap((role) => renderSymfonyFiles({ workspace, service, tables: config.tables }, role)),
-    );
+    const generated = resolveServices(workspace, config).flatMap((found) => {
+      const { runtime: _, ...flat } = found;
+      const service = layout === 'flat' ? flat : found;
+      return roles.flatMap((role) => renderSymfonyFiles({ workspace, service, tables: config.tables }, role));
+    });
     const contents = new Map(generated.map(({ file, content }) => [file, content]));
     this.write([...contents].map(([file, after]) => ({ file, before: null, after })));
   }

@@ -5,6 +5,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
 import { hasSymfonyCode } from '../../templates/symfony/application.js';
+import { classFile } from '../../templates/symfony/layout.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
@@ -82,7 +83,7 @@ export async function createPreview(
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
     const missing = isOfPhp
-      ? `'${service.outbox}/Outbox.php' is missing`
+      ? `'${classFile(service, 'Outbox.php')}' is missing`
       : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
     const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };

@@ -37,6 +37,7 @@ import { withSlots } from './route-slots.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { findOtherKind } from '../../templates/runtime-kind.js';
+import { renderSymfonyTest } from '../../templates/symfony/place.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -154,16 +155,20 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
 
 /** With a test of the code, for the user's own database; one that is there stays. */
 function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
-  if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
+  if (plan.code.length === 0) return plan;
   const target = {
     service: { ...service, database: plan.database },
     tables: config.tables,
     style: codeStyleOf(workspace, service),
   };
   const tests =
-    service.runtime === undefined
-      ? renderTests(workspace, target.service, { ...target, role })
-      : renderCheck(target, role, plan.code);
+    service.orm === 'doctrine'
+      ? renderSymfonyTest({ ...target, workspace }, role).filter(
+          ({ file }) => !plan.code.some((each) => each.file === file),
+        )
+      : service.runtime === undefined
+        ? renderTests(workspace, target.service, { ...target, role })
+        : renderCheck(target, role, plan.code);
   const added = tests
     .filter(({ file }) => workspace.read(file) === null)
     .map(({ file, content }): Change => ({ file, before: null, after: content }));

@@ -13,6 +13,8 @@ import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../templates/symfony/application.js';
 import { renderSymfonyRelay } from '../../templates/symfony/place.js';
 import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
+import { classFile, readClass } from '../../templates/symfony/layout.js';
+import { symfonyRelayParts, testClasses } from '../../templates/symfony/optional-parts.js';
 import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -28,6 +30,7 @@ import { withoutInbox } from './gate.js';
 import { olderCode } from './older-code.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
+import { assertParts } from './parts.js';
 import { analyseProject } from '../analyse.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
@@ -37,8 +40,9 @@ export async function runSymfonyRelay(
   service: ServiceConfig,
 ): Promise<ExitCode> {
   assertOptions(options, service);
+  assertParts(service, options.with, [...Object.keys(symfonyRelayParts), 'monitoring']);
   if (!hasSymfonyCode(context.workspace, service, 'outbox')) {
-    throw new ToolError(`The service '${service.name}' has no '${service.outbox}/Outbox.php'.`, {
+    throw new ToolError(`The service '${service.name}' has no '${classFile(service, 'Outbox.php')}'.`, {
       code: 'outbox-missing',
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
     });
@@ -59,6 +63,12 @@ export async function runSymfonyRelay(
     warnings: findWarnings(context, service, result),
     steps: [
       "install PHP's pcntl extension, so that SIGTERM lets the relay finish its message",
+      ...(options.with?.includes('leader') === true && !hasLock(context, service)
+        ? ['composer require symfony/lock']
+        : []),
+      ...(readClass(context.workspace, service, testClasses.outbox[0]) === null
+        ? []
+        : ['bin/console app:outbox:test   tests commit, rollback, duplicate and relay on your database']),
       ...(options.leader === undefined
         ? []
         : [
@@ -74,7 +84,7 @@ function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
   if (options.leader === 'etcd') {
     throw new UsageError(`'--leader etcd' does not apply to '${name}': Symfony's Lock has no store for etcd.`, {
       code: 'unsupported-stack',
-      hint: "Use '--leader redis', or install symfony/lock and set OUTBOX_LEADER=on, which needs only the outbox.",
+      hint: "Use '--leader redis', or '--with leader' and OUTBOX_LEADER=on, which needs only the outbox.",
     });
   }
   const flag = (['module', 'transport'] as const).find((key) => options[key] !== undefined);
@@ -134,9 +144,10 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
   const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
-  const addsLeader =
-    options.leader !== undefined || composerPackages(workspace, service.root, ['require']).has('symfony/lock');
-  const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }, addsLeader));
+  // The flat layout gets the leader as soon as it can run.
+  const addsLeader = options.leader !== undefined || (service.runtime === undefined && hasLock(context, service));
+  const wishes = { deploy: options.deploy, with: [...(options.with ?? []), ...(addsLeader ? ['leader'] : [])] };
+  const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }, wishes));
   const foreign = files.filter(({ file, content }) => {
     const present = workspace.read(file);
     const isRecorded = known?.files.has(path.posix.relative(service.outbox, file)) === true;
@@ -156,6 +167,10 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
     ...(await saveChanges(context, options, all, relaySummary(service.name, 'relay', options.force))),
     reasons: [],
   };
+}
+
+function hasLock({ workspace }: CommandContext, { root }: ServiceConfig): boolean {
+  return composerPackages(workspace, root, ['require']).has('symfony/lock');
 }
 
 function refused(reasons: readonly Reason[]): ChangeOutcome {

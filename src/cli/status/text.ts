@@ -20,6 +20,7 @@ import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
+import { placedName } from '../../templates/symfony/layout.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {
@@ -66,7 +67,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
           line(
             'relay',
             service.hasRelay
-              ? `${service.config.outbox}/${service.config.orm === 'doctrine' ? 'Relay' : 'relay'}`
+              ? `${service.config.outbox}/${service.config.orm === 'doctrine' ? placedName(service.config, 'Relay') : 'relay'}`
               : 'no code yet',
           ),
           line(

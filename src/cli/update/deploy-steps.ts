@@ -1,7 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { describeStampRisk } from '../../templates/symfony/stamp-risk.js';
-import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Description, Quote } from '../git/description.js';
@@ -12,8 +11,9 @@ export function findDeploySteps(
   service: ServiceConfig,
   changes: readonly Change[],
 ): readonly Reason[] {
-  const subscriber = joinPath(service.outbox, 'Messenger/EventIdSubscriber.php');
-  const startsStamping = changes.some(({ file, before }) => file === subscriber && before === null);
+  const stampers = changes.filter(({ file }) => file.endsWith('/Messenger/EventIdSubscriber.php'));
+  // A move to Runtime/ also deletes the class in its old place.
+  const startsStamping = stampers.length > 0 && stampers.every(({ before }) => before === null);
   return startsStamping ? [{ code: 'deploy-stamp-first', message: describeStampRisk(workspace, service) }] : [];
 }
 

@@ -18,12 +18,7 @@ import { publishersIn } from '../../templates/publishers.js';
 import { withChosenUnits } from '../../templates/relay-units.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '../../templates/support-files.js';
-import {
-  renderSymfonyFiles,
-  renderSymfonyIntegration,
-  renderSymfonyRelay,
-  type SymfonyTarget,
-} from '../../templates/symfony/place.js';
+import { renderSymfonyAgain } from '../../templates/symfony/place.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
@@ -45,7 +40,13 @@ export function renderAgain(
   if (libraryOutboxes(workspace).includes(given.outbox)) return renderPresentLibrary(workspace, given, tables);
   const service = { ...given, ...stack };
   if (service.orm === 'doctrine')
-    return renderSymfonyAgain({ workspace, service, tables, wiring: planWiring(workspace, service).files }, generated);
+    return renderSymfonyAgain({
+      workspace,
+      service,
+      tables,
+      wiring: planWiring(workspace, service).files,
+      recorded: files,
+    });
   const style = codeStyleOf(workspace, service);
   const extension = extensionOf(style.language);
   const has = (name: string): boolean => files.has(`${name}${extension}`);
@@ -93,16 +94,6 @@ export function renderAgain(
         ]
       : []),
     ...(has('routes') ? renderRoutesFile(service, style, routeTransports(textOf(`routes${extension}`))) : []),
-  ];
-  return [...new Map(rendered.map((each) => [each.file, each])).values()];
-}
-
-function renderSymfonyAgain(target: SymfonyTarget, { files }: GeneratedCode): readonly NewFile[] {
-  const rendered = [
-    ...(files.has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
-    ...(files.has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
-    ...(files.has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
-    ...(files.has('Relay/Relay.php') ? renderSymfonyRelay(target) : []),
   ];
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }

@@ -4,6 +4,7 @@ import type { Reason } from '../../core/outcome.js';
 import { findResources, isForProduction } from '../../frontends/symfony/containers.js';
 import { globBase, isCoveredBy, isGlob } from '../../frontends/symfony/glob.js';
 import { usualWiring, type WiringFile } from '../../templates/symfony/wiring.js';
+import { classFile } from '../../templates/symfony/layout.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
@@ -136,7 +137,7 @@ function importInto(draft: Draft, hosts: readonly string[], fits: (file: string)
 function excludeFromResources(draft: Draft): void {
   const { outbox } = draft.service;
   const resources = draft.kernels.flatMap((kernel) =>
-    findResources(kernel, joinPath(outbox, 'Messenger/EventIdSubscriber.php')).filter(
+    findResources(kernel, classFile(draft.service, 'Messenger/EventIdSubscriber.php')).filter(
       ({ file, isAutomatic }) => !kernel.wiringFiles.includes(file) && (kernel.lack !== null || !isAutomatic),
     ),
   );

@@ -165,12 +165,17 @@ function annotated(value: string | number | boolean | Readonly<Record<string, st
 function constructor(columns: readonly DoctrineColumn[], isTyped: boolean): readonly string[] {
   const given = columns.filter(({ isNullable, default: fallback }) => !isNullable && fallback === null);
   const times = columns.filter(({ default: fallback }) => fallback === 'CURRENT_TIMESTAMP');
+  const parameters = given.map(
+    ({ property: own, type }) => `${isTyped || type.php !== 'array' ? `${type.php} ` : 'array '}$${own}`,
+  );
+  const head = `public function __construct(${parameters.join(', ')})`;
   return [
     ...given
       .filter(({ type }) => type.php === 'array')
       .flatMap(({ property: own }) => [`/** @param array<string, mixed> $${own} */`]),
-    `public function __construct(${given.map(({ property: own, type }) => `${isTyped || type.php !== 'array' ? `${type.php} ` : 'array '}$${own}`).join(', ')})`,
-    '{',
+    ...(`    ${head}`.length <= 120
+      ? [head, '{']
+      : ['public function __construct(', ...`    ${parameters.join(',\n    ')}`.split('\n'), ') {']),
     ...given.map(({ property: own }) => `    $this->${own} = $${own};`),
     ...(times.length === 0
       ? []

@@ -7,10 +7,12 @@ import { sourceOf } from '../../frontends/php/syntax.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { shortName } from '../../ir/php.js';
 import { PhpProject } from './source/project.js';
-import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { isInFolder } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
+import { symfonyLayout } from '../../workspace/layout.js';
+import { readClass, skippedTransportsFile, type Placed } from '../../templates/symfony/layout.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
@@ -18,12 +20,6 @@ export interface UnstampedMessage extends Place {
   readonly destination: string;
   /** `not-updated`: the sender has no EventIdSubscriber. `skipped-transport`: its `SKIPPED_TRANSPORTS` has one of the message's. */
   readonly cause: 'not-updated' | 'skipped-transport';
-}
-
-/** A Symfony application with generated code. */
-interface Application {
-  readonly root: string;
-  readonly outbox: string;
 }
 
 interface Dispatch extends Place {
@@ -61,7 +57,7 @@ export function findUnstampedMessages(
 }
 
 /** Returns the innermost application first. */
-function findApplications(workspace: Workspace): readonly Application[] {
+function findApplications(workspace: Workspace): readonly Placed[] {
   const foldersWith = (name: string): string[] =>
     workspace
       .files()
@@ -70,7 +66,7 @@ function findApplications(workspace: Workspace): readonly Application[] {
   const roots = foldersWith('composer.json').sort((a, b) => b.length - a.length);
   return foldersWith('EventIdStamp.php')
     .map((outbox) => ({
-      outbox,
+      ...symfonyLayout(workspace, outbox),
       root: roots.find((root) => isInFolder(outbox, root)) ?? findOuterUsers(workspace, outbox)[0] ?? '.',
     }))
     .sort((a, b) => b.root.length - a.root.length);
@@ -100,16 +96,15 @@ function findUnstoredDispatches(workspace: Workspace, { findings, safe }: ScanRe
 }
 
 /** Returns a function that says why an application sends a class, given by its short name, without an id. Null: it has one. */
-function createCauseFinder(
-  workspace: Workspace,
-  { root, outbox }: Application,
-): (name: string) => UnstampedMessage['cause'] | null {
-  const stamping = workspace.read(joinPath(outbox, 'Messenger/EventIdSubscriber.php'));
-  const skipped = parseSkippedTransports(stamping ?? '');
+function createCauseFinder(workspace: Workspace, service: Placed): (name: string) => UnstampedMessage['cause'] | null {
+  const stamping = readClass(workspace, service, 'Messenger/EventIdSubscriber.php');
+  const skipped = parseSkippedTransports(workspace.read(skippedTransportsFile(service)) ?? '');
   if (stamping !== null && skipped.length === 0) return () => null;
-  const project = new PhpProject(workspace, root);
-  const { routing } = readSymfonySettings(workspace, root).messenger;
-  const readsOwnId = !/const PROPERTY = null/.test(workspace.read(joinPath(outbox, 'EventId.php')) ?? '');
+  const project = new PhpProject(workspace, service.root);
+  const { routing } = readSymfonySettings(workspace, service.root).messenger;
+  const readsOwnId = !/const \w*PROPERTY = null/.test(
+    readClass(workspace, service, service.runtime === undefined ? 'EventId.php' : 'OutboxSettings.php') ?? '',
+  );
   return (name) => {
     const lineage = project.classesNamed(name).flatMap((each) => project.lineage(each.name));
     const texts = lineage

@@ -1,11 +1,9 @@
-import type { ServiceConfig } from '../../core/config.js';
 import { composerPackages, composerVersion, folderNamespace } from '../../workspace/composer.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
-
-type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+import { placedName, readClass, type Placed } from './layout.js';
 
 const identifier = /^[\p{L}_][\p{L}\p{N}_]*$/u;
 
@@ -15,29 +13,34 @@ export function outboxNamespace(workspace: Workspace, { root, outbox }: Placed):
   return namespace?.split('\\').every((part) => identifier.test(part)) === true ? namespace : null;
 }
 
+/** Returns the fully qualified name of a generated class, such as `Routing/Route`. */
+export function generatedClassName(workspace: Workspace, service: Placed, name: string): string {
+  return [outboxNamespace(workspace, service) ?? 'App\\Outbox', ...placedName(service, name).split('/')].join('\\');
+}
+
 /** Whether the service has the generated class `Outbox` or `Inbox`, and not one of its own by that name. */
 export function hasSymfonyCode(workspace: Pick<Workspace, 'read'>, service: Placed, role: 'outbox' | 'inbox'): boolean {
   const [file, method] = role === 'outbox' ? ['Outbox.php', 'dualPublish'] : ['Inbox.php', 'handleOnce'];
-  return workspace.read(joinPath(service.outbox, file))?.includes(`function ${method}(`) === true;
+  return readClass(workspace, service, file)?.includes(`function ${method}(`) === true;
 }
 
 /** Whether the generated `Outbox::store` takes `alsoSends`. That of an earlier release does not until `update` has run. */
-export function storeTakesAlsoSends(workspace: Pick<Workspace, 'read'>, { outbox }: Placed): boolean {
-  return /function store\([^)]*\$alsoSends\b/.test(workspace.read(joinPath(outbox, 'Outbox.php')) ?? '');
+export function storeTakesAlsoSends(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
+  return /function store\([^)]*\$alsoSends\b/.test(readClass(workspace, service, 'Outbox.php') ?? '');
 }
 
 /** Whether the generated class, and each that it calls, takes `readCommitted`. */
 export function takesReadCommitted(
   workspace: Pick<Workspace, 'read'>,
-  { outbox }: Placed,
+  service: Placed,
   role: 'outbox' | 'inbox',
 ): boolean {
   const files = [role === 'outbox' ? 'Outbox.php' : 'Inbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php'];
-  return files.every((file) => workspace.read(joinPath(outbox, file))?.includes('$readCommitted'));
+  return files.every((file) => readClass(workspace, service, file)?.includes('$readCommitted'));
 }
 
-export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, { outbox }: Placed): boolean {
-  return workspace.read(joinPath(outbox, 'Relay/Relay.php')) !== null;
+export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
+  return readClass(workspace, service, 'Relay/Relay.php') !== null;
 }
 
 /** Whether Doctrine maps a class called `Event`, so that a message's `eventId` may refer to one. */

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { outboxNamespace } from './application.js';
+import { generatedClassName, outboxNamespace } from './application.js';
 import { shortName } from './whitelist.js';
-
-type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+import type { Placed } from './layout.js';
 
 /** A method of the client that a service holds in a property. */
 export interface ClientRoute {
@@ -34,25 +32,22 @@ export function renderClientRoutes(
   service: Placed,
   routes: readonly ClientRoute[],
 ): readonly NewFile[] {
-  const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
+  const nameOf = (name: string): string => generatedClassName(workspace, service, name);
   return [...new Map(routes.map((route) => [shortName(clientRouteClass(workspace, service, route)), route]))]
     .map(([name, route]) => ({
       file: joinPath(service.outbox, 'Routes', `${name}.php`),
-      content: routeText(namespace, name, route),
+      content: routeText(nameOf, name, route),
     }))
     .filter(({ file }) => workspace.read(file) === null);
 }
 
-function routeText(namespace: string, name: string, { owner, property, method }: ClientRoute): string {
-  const imports = [
-    owner,
-    ...['ClientCall', 'Routing\\ConfirmedCalls', 'Routing\\PortRoute'].map((each) => `${namespace}\\${each}`),
-  ];
+function routeText(nameOf: (name: string) => string, name: string, { owner, property, method }: ClientRoute): string {
+  const imports = [owner, ...['ClientCall', 'Routing/ConfirmedCalls', 'Routing/PortRoute'].map(nameOf)];
   return `<?php
 
 declare(strict_types=1);
 
-namespace ${namespace}\\Routes;
+namespace ${nameOf('Routes')};
 
 ${imports
   .sort()

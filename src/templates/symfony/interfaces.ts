@@ -10,10 +10,11 @@ export function findWiringFiles(workspace: Workspace, loaded: readonly string[])
 /** Whether the container provides the interface of a generated class. That of an earlier release needs `update` first. */
 export function providesInterface(
   workspace: Workspace,
-  { outbox }: Pick<ServiceConfig, 'outbox'>,
+  { outbox, runtime }: Pick<ServiceConfig, 'outbox' | 'runtime'>,
   name: 'Outbox' | 'Inbox',
   configuration: readonly string[],
 ): boolean {
+  if (runtime !== undefined) return true;
   const read = (file: string): string => workspace.read(joinPath(outbox, file)) ?? '';
   return (
     [`${name}.php`, `${name}Interface.php`, `Testing/InMemory${name}.php`].every((file) =>

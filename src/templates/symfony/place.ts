@@ -1,15 +1,18 @@
-import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { displayName, tableName } from '../../schema/identifiers.js';
 import { withOwnColumns, type TableRole } from '../../schema/tables.js';
-import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
+import { withChosenUnits, type UnitWishes } from '../relay-units.js';
 import { hasEventEntity, outboxNamespace } from './application.js';
-import { ifPresent, leaderClasses, optionalOutboxClasses, renderSymfonyPurge } from './optional-parts.js';
+import { hasClass, optionalClasses, optionalRelayClasses, testClasses, withoutClientCalls } from './optional-parts.js';
 import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
+import { renderSymfonyDeployment } from './deployment.js';
+import { classFile, placedName } from './layout.js';
+import { readSplitTemplate } from './split.js';
+import { sortImports } from './import-order.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
@@ -34,7 +37,6 @@ const shared = [
 
 const own: Readonly<Record<TableRole, readonly string[]>> = {
   outbox: [
-    'ClientCall.php',
     'Outbox.php',
     'OutboxInterface.php',
     'Payload/Decoder.php',
@@ -51,7 +53,6 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/OutboxRepository.php',
     'Storage/OutboxRow.php',
     'Storage/WrittenEntities.php',
-    'Testing/InMemoryOutbox.php',
   ],
   inbox: [
     'Inbox.php',
@@ -59,7 +60,6 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Command/InboxMetricsCommand.php',
     'Command/InboxPurgeCommand.php',
     'Doctrine/InboxTable.php',
-    'Testing/InMemoryInbox.php',
   ],
 };
 
@@ -68,27 +68,25 @@ const relay = [
   'Command/PurgeCommand.php',
   'Command/RetryFailedCommand.php',
   'Relay/AmqpConfirms.php',
-  'Relay/BackPressure.php',
   'Relay/Leader.php',
   'Relay/Metrics.php',
   'Relay/MonitoringServer.php',
-  'Relay/OrderedRows.php',
   'Relay/Outages.php',
   'Relay/Publisher.php',
   'Relay/RefusedException.php',
   'Relay/Relay.php',
   'Relay/RelayOptions.php',
   'Relay/RelayWorker.php',
+  'Relay/RowOrder.php',
+  'Relay/Sampling.php',
 ];
 
-/** The alert rules and the dashboard are those of Node's relay, which has the same metrics. */
-const units = [
-  'symfony/deploy/outbox-relay.service',
-  'symfony/deploy/outbox-relay.supervisord.conf',
-  'symfony/deploy/outbox-relay.yaml',
-  'deploy/outbox-relay.alerts.yaml',
-  'deploy/outbox-relay.dashboard.json',
-];
+/** What only the layout with `Runtime/` has. */
+const split = {
+  shared: ['OutboxSettings.php', 'README.md', '.gitattributes'],
+  outbox: ['OutboxMethods.php'],
+  inbox: ['InboxMethods.php'],
+};
 
 /** A Symfony service, and the tables that its code is written for. */
 export interface SymfonyTarget {
@@ -97,11 +95,16 @@ export interface SymfonyTarget {
   readonly tables: TablesConfig;
   /** Where its kernels load the configuration. Missing: in config/packages. */
   readonly wiring?: readonly WiringFile[];
+  /** The files in its record of generated code. */
+  readonly recorded?: ReadonlyMap<string, string>;
 }
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  const optional = role === 'outbox' ? optionalOutboxClasses(target) : [];
+  const optional = [
+    ...optionalClasses(target, role),
+    ...(target.service.runtime === undefined ? [] : [...split.shared, ...split[role]]),
+  ];
   return [...placeClasses(target, [...shared, ...own[role], ...optional]), ...placeWiring(target)];
 }
 
@@ -119,16 +122,29 @@ export function renderSymfonyIntegration(target: SymfonyTarget): NewFile[] {
 }
 
 /** Returns the relay, its commands and its deployment units. */
-export function renderSymfonyRelay(target: SymfonyTarget, addsLeader = false): NewFile[] {
-  const { root, name } = target.service;
+export function renderSymfonyRelay(target: SymfonyTarget, wishes: UnitWishes = {}): NewFile[] {
   return [
-    ...placeClasses(target, [...relay, ...(addsLeader ? leaderClasses : ifPresent(target, leaderClasses))]),
-    ...renderSymfonyPurge(target),
-    ...units.map((unit) => ({
-      file: joinPath(root, 'deploy', path.posix.basename(unit)),
-      content: readTemplate(unit).replaceAll('example-service', unitName(name)),
-    })),
+    ...placeClasses(target, [...relay, ...optionalRelayClasses(target, wishes.with ?? [])]),
+    ...withChosenUnits(target.workspace, target.service, renderSymfonyDeployment(target), wishes),
   ];
+}
+
+/** Returns the outbox's or the inbox's part of `app:outbox:test`. The flat layout has none. */
+export function renderSymfonyTest(target: SymfonyTarget, role: TableRole): NewFile[] {
+  const ofRelay = role === 'outbox' && hasClass(target, 'Relay/Relay.php') ? ['SelfTest/RelayChecks.php'] : [];
+  return target.service.runtime === undefined ? [] : placeClasses(target, [...testClasses[role], ...ofRelay]);
+}
+
+/** Returns all that a service was given, as it would be written today. */
+export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
+  const has = (name: string): boolean => target.recorded?.has(placedName(target.service, name)) === true;
+  const rendered = [
+    ...(has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
+    ...(has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
+    ...(has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
+    ...(has('Relay/Relay.php') ? renderSymfonyRelay(target) : []),
+  ];
+  return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
 
 /** Returns templates of `templates/symfony` in the service's namespace, with its table and column names. */
@@ -136,17 +152,22 @@ export function placeClasses(target: SymfonyTarget, names: readonly string[]): N
   const { workspace, service, tables } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   // A project that has the row class under its earlier name keeps that, since its own code may use it.
-  const row =
-    workspace.read(joinPath(service.outbox, 'Storage/OutboxMessage.php')) === null ? 'OutboxRow' : 'OutboxMessage';
+  const row = hasClass(target, 'Storage/OutboxMessage.php') ? 'OutboxMessage' : 'OutboxRow';
   const withRow = (text: string): string => text.replace(/\bOutbox(?:Row|Message)\b/g, row);
-  return names.map((name) => {
-    const text = readTemplate(`symfony/${name}`)
+  const hasClientCall = names.includes('ClientCall.php') || hasClass(target, 'ClientCall.php');
+  return [...new Set(names)].map((name) => {
+    const template = service.runtime === undefined ? readTemplate(`symfony/${name}`) : readSplitTemplate(name);
+    const text = (hasClientCall ? template : withoutClientCalls(template))
       .replace(/^(namespace|use) App\\Outbox\b/gm, (_, keyword: string) => `${keyword} ${namespace}`)
       .replace(/(const TABLE = ')(outbox|inbox)'/, (_, start: string, role: TableRole) => {
         tableName(tables, role); // refuses names that would need escaping
         return `${start}${displayName(tables, role)}'`;
       });
-    return { file: joinPath(service.outbox, withRow(name)), content: adapt(target, name, withRow(text)) };
+    const content = adapt(target, name, withRow(text));
+    return {
+      file: classFile(service, withRow(name)),
+      content: service.runtime === undefined ? content : sortImports(content),
+    };
   });
 }
 
@@ -158,7 +179,7 @@ function adapt({ workspace, service, tables }: SymfonyTarget, name: string, text
     );
   if (name.startsWith('Relay/')) return withOwnColumns(text, tables).replace('example-service', unitName(service.name));
   // Two tickets for one concert would share an `eventId`, and the inbox would drop the second.
-  if (name === 'EventId.php' && hasEventEntity(workspace, service))
+  if (text.includes("PROPERTY = 'eventId'") && hasEventEntity(workspace, service))
     return text.replace("PROPERTY = 'eventId'", 'PROPERTY = null');
   return text;
 }

@@ -1,13 +1,11 @@
 import { createHash } from 'node:crypto';
-import type { ServiceConfig } from '../../core/config.js';
 import type { Edit } from '../../core/edit.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
 import { returnedClass } from '../../workspace/symfony-mappings.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
-import { outboxNamespace } from './application.js';
-
-type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+import { generatedClassName } from './application.js';
+import type { Placed } from './layout.js';
 
 /** An entry of the relay's whitelist: a class in `Routes/`. */
 export interface SymfonyRoute {
@@ -26,7 +24,7 @@ export function symfonyRuntimeChanges(
   service: Placed,
   { messages, ports }: { readonly messages: readonly string[]; readonly ports: readonly string[] },
 ): { readonly edits: readonly Edit[]; readonly newFiles: readonly NewFile[] } {
-  const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
+  const nameOf = (name: string): string => generatedClassName(workspace, service, name);
   const routes = [...readSymfonyRoutes(workspace, service)];
   const newFiles: NewFile[] = [];
   for (const [kind, names] of [['message', messages] as const, ['port', ports] as const]) {
@@ -36,7 +34,7 @@ export function symfonyRuntimeChanges(
       const name = routeName(service, type, taken);
       const route = { file: joinPath(routeFolder(service), `${name}.php`), kind, type };
       routes.push(route);
-      newFiles.push({ file: route.file, content: routeText(namespace, name, route) });
+      newFiles.push({ file: route.file, content: routeText(nameOf, name, route) });
     }
   }
   return { edits: [], newFiles };
@@ -69,11 +67,11 @@ export function shortName(type: string): string {
   return type.slice(type.lastIndexOf('\\') + 1);
 }
 
-function routeText(namespace: string, name: string, { kind, type }: SymfonyRoute): string {
+function routeText(nameOf: (name: string) => string, name: string, { kind, type }: SymfonyRoute): string {
   const contract = kind === 'port' ? 'PortRoute' : 'Route';
   const isImported = type.includes('\\') && shortName(type).toLowerCase() !== contract.toLowerCase();
   const local = isImported ? shortName(type) : `\\${type}`;
-  const imports = [`${namespace}\\Routing\\${contract}`, ...(isImported ? [type] : [])].sort();
+  const imports = [nameOf(`Routing/${contract}`), ...(isImported ? [type] : [])].sort();
   const method = (signature: string, value: string): string =>
     `    public ${signature}\n    {\n        return ${value};\n    }`;
   const members = [
@@ -85,10 +83,11 @@ function routeText(namespace: string, name: string, { kind, type }: SymfonyRoute
 
 declare(strict_types=1);
 
-namespace ${namespace}\\Routes;
+namespace ${nameOf('Routes')};
 
 ${imports.map((each) => `use ${each};`).join('\n')}
 
+/** Allows the relay to ${kind === 'port' ? 'publish through this service' : 'send stored messages of this type'}. */
 final class ${name} implements ${contract}
 {
 ${members.join('\n\n')}

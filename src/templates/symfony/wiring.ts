@@ -5,6 +5,7 @@ import { joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { readTemplate } from '../files.js';
 import { outboxNamespace } from './application.js';
+import { withRuntimeNames } from './split.js';
 
 /** A configuration file that registers the generated services. */
 export interface WiringFile {
@@ -31,13 +32,13 @@ export function renderWiring(
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
   if (!file.endsWith('.php')) {
-    const content = readTemplate('symfony/outbox.yaml')
+    const content = readWiring(service, 'symfony/outbox.yaml')
       .replaceAll('App\\Outbox', () => namespace)
       .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "''"));
     const alias = entityManager === null ? '' : `    Doctrine\\ORM\\EntityManagerInterface: '@${entityManager}'\n`;
     return { file, content: content + alias };
   }
-  const content = readTemplate('symfony/outbox.config.php')
+  const content = readWiring(service, 'symfony/outbox.config.php')
     .replaceAll('use App\\Outbox', () => `use ${namespace}`)
     .replace('App\\\\Outbox', () => namespace.replaceAll('\\', '\\\\'))
     .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "\\'"));
@@ -46,6 +47,11 @@ export function renderWiring(
       ? ''
       : `    $services->alias(Doctrine\\ORM\\EntityManagerInterface::class, '${entityManager}');\n`;
   return { file, content: content.replace(/^\};$/m, (end) => alias + end) };
+}
+
+function readWiring({ runtime }: ServiceConfig, template: string): string {
+  const text = readTemplate(template);
+  return runtime === undefined ? text : withRuntimeNames(text).replace('/Testing/', '/Runtime/Testing/');
 }
 
 function usesPhpConfig(workspace: Workspace, folder: string): boolean {

@@ -10,7 +10,7 @@ use App\Outbox\Storage\OutboxRow;
 use Psr\Log\LoggerInterface;
 
 /** Samples the message types of OUTBOX_LOW_PRIORITY_TYPES while the relay is behind. */
-final class BackPressure
+final class BackPressure implements Sampling
 {
     public function __construct(
         private DoctrineOutboxRepository $repository,

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Relay;
 
-/** Elects the one relay that works. `outboxify relay` writes LockLeader for a project that has symfony/lock. */
+/** Elects the one relay that works. `outboxify relay --with leader` writes LockLeader, which needs symfony/lock. */
 interface Leader
 {
     /** Throws if the options cannot work. */

@@ -14,7 +14,7 @@ use Doctrine\ORM\EntityManagerInterface;
  * Claims rows in the order in which they were stored. The relay that locks the first waiting row of an aggregate owns
  * that aggregate for one batch, so any number of relays split the aggregates among themselves.
  */
-final class OrderedRows
+final class OrderedRows implements RowOrder
 {
     private const TABLE = 'outbox';
 

@@ -51,8 +51,8 @@ final class Relay
         private Outages $outages,
         private Metrics $metrics,
         private DoctrineOutboxRepository $table,
-        private OrderedRows $orderedRows,
-        private BackPressure $backPressure,
+        private ?RowOrder $orderedRows = null,
+        private ?Sampling $backPressure = null,
         private ?LoggerInterface $logger = null,
         private ?Leader $leader = null,
     ) {}
@@ -60,7 +60,16 @@ final class Relay
     /** Throws if the options cannot work. */
     public function start(RelayOptions $options): void
     {
-        $this->backPressure->assertTypes($options);
+        if ('off' !== $options->leader && null === $this->leader) {
+            throw self::missingPart('OUTBOX_LEADER', 'leader', '"composer require symfony/lock", then ');
+        }
+        if ('none' !== $options->order && null === $this->orderedRows) {
+            throw self::missingPart('OUTBOX_ORDER', 'ordering');
+        }
+        if ([] !== $options->lowPriorityTypes && null === $this->backPressure) {
+            throw self::missingPart('OUTBOX_LOW_PRIORITY_TYPES', 'low-priority');
+        }
+        $this->backPressure?->assertTypes($options);
         $this->leader($options)?->prepare($options);
     }
 
@@ -93,7 +102,7 @@ final class Relay
                     if ($shouldStop() || false === $leader?->keep()) {
                         break;
                     }
-                    if (!isset($this->delivered[$row->id]) && $this->backPressure->drops($row, $options)) {
+                    if (!isset($this->delivered[$row->id]) && $this->backPressure?->drops($row, $options)) {
                         $dropped[] = $row;
                     } elseif (!isset($this->heldUp[$aggregate])) {
                         // Also during the send, which may try another row.
@@ -107,7 +116,7 @@ final class Relay
                     }
                 }
                 $this->repository->markSent($sent);
-                $this->backPressure->markDropped($dropped);
+                $this->backPressure?->markDropped($dropped);
                 $this->recordFailures($options);
 
                 return \count($rows);
@@ -132,13 +141,14 @@ final class Relay
 
     private function leader(RelayOptions $options): ?Leader
     {
-        return 'off' === $options->leader
-            ? null
-            : $this->leader ??
-                    throw new \LogicException(
-                        'OUTBOX_LEADER needs the Lock component. ' .
-                            'Run "composer require symfony/lock", then "outboxify relay --write".',
-                    );
+        return 'off' === $options->leader ? null : $this->leader;
+    }
+
+    private static function missingPart(string $setting, string $part, string $first = ''): \LogicException
+    {
+        return new \LogicException(
+            "$setting needs a part that this relay lacks. Run $first\"outboxify relay --with $part --write\".",
+        );
     }
 
     /** @return list<array{OutboxRow, string}> each row with a key; the rows of one key have to be sent in order */

@@ -39,8 +39,8 @@ export interface Process {
 }
 
 export interface ShopOptions {
-  /** Flags of `migration outbox` and `migration inbox`. */
-  readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox', readonly string[]>>>;
+  /** Flags of `migration outbox`, `migration inbox` and `relay`. */
+  readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox' | 'relay', readonly string[]>>>;
   /** Creates the outbox and inbox with their migrations, not from the entities. */
   readonly migrates?: boolean;
   /** Changes the project before anything is generated. */
@@ -77,7 +77,8 @@ export class Shop {
     for (const role of ['outbox', 'inbox'] as const)
       await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');
     shop.allow();
-    if (dialect !== 'sqlite') await shop.outboxify('relay', '--force', 'no scan needed', '--write');
+    if (dialect !== 'sqlite')
+      await shop.outboxify('relay', '--force', 'no scan needed', ...(flags?.relay ?? []), '--write');
     finish?.(shop.root);
     mkdirSync(shop.file('.'), { recursive: true });
     if (migrates === true) {
@@ -177,7 +178,7 @@ export class Shop {
     const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Reminder', 'Document'];
     const { newFiles } = symfonyRuntimeChanges(
       openWorkspace(this.root, { exclude: [] }),
-      { root: '.', outbox: 'src/Outbox' },
+      { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' },
       { messages: messages.map((name) => `Acme\\Shop\\Message\\${name}`), ports: ['Acme\\Shop\\Bus\\EventBus'] },
     );
     mkdirSync(path.join(this.root, 'src/Outbox/Routes'));

@@ -9,22 +9,21 @@ import { readShape } from './shape.js';
 /** Returns the integration event of a message, and its mapping. */
 export function renderIntegrationEvent(code: PhpCode, message: string): readonly NewFile[] {
   const { outbox } = code.context.service;
-  const namespace = code.generatedClass('Outbox').replace(/\\Outbox$/, '');
   const isShared = code.project.classesNamed(shortName(message)).length > 1;
   const stem = shortName(message) + (isShared ? createHash('sha256').update(message).digest('hex').slice(0, 6) : '');
   const [event, mapping] = [`${stem}IntegrationEvent`, `${stem}Mapping`];
   const imports = new Map(
-    [`Events\\${event}`, 'Integration\\Mapping', 'Integration\\Properties'].map((name) => [
-      shortName(name),
-      `${namespace}\\${name}`,
-    ]),
+    [`Events/${event}`, 'Integration/Mapping', 'Integration/Properties']
+      .map((name) => code.generatedClass(name))
+      .map((type) => [shortName(type), type]),
   );
   const nameFor = (type: string): string =>
     getOrMake(imports, shortName(type), () => type) === type ? shortName(type) : `\\${type}`;
   const own = nameFor(message);
   const { fields, build } = readShape({ code, nameFor }, message);
   const all = [{ name: 'eventId', type: 'string', read: '$eventId' }, ...fields];
-  const head = (folder: string): string => `<?php\n\ndeclare(strict_types=1);\n\nnamespace ${namespace}\\${folder};\n`;
+  const head = (folder: string): string =>
+    `<?php\n\ndeclare(strict_types=1);\n\nnamespace ${code.generatedClass(folder)};\n`;
   // Without a constructor, the event does no harm where a `resource` registers it as a service.
   const eventText = `${head('Events')}
 /** ${shortName(message)} as it leaves the application. Consumers depend on these names and types. */

@@ -12,7 +12,7 @@ export function hasLocator(configuration: string, bus: string): boolean {
 /** Returns the edits of the generated configuration that let each bus convert. A kernel may lack some of the buses. */
 export function decorateLocators(code: PhpCode): readonly Edit[] {
   const { workspace, service } = code.context;
-  const locator = code.generatedClass('Outbox').replace(/Outbox$/, 'Integration\\MappingHandlersLocator');
+  const locator = code.generatedClass('Integration/MappingHandlersLocator');
   const files = findWiringFiles(workspace, code.settings.files);
   if (files.length === 0)
     refuse(
@@ -21,7 +21,7 @@ export function decorateLocators(code: PhpCode): readonly Edit[] {
     );
   return files.flatMap((file) => {
     const text = workspace.read(file) ?? '';
-    const anchor = /^([ \t]+)(?:\$services->set\()?['"]?outbox\.middleware\b/m.exec(text);
+    const anchor = /^(?:[ \t]*(?:#|\/\/).*\r?\n)*([ \t]+)(?:\$services->set\()?['"]?outbox\.middleware\b/m.exec(text);
     if (anchor === null) refuse('no-outbox', `'${file}' does not define 'outbox.middleware' any more. Restore it.`);
     const { index, 1: indent = '' } = anchor;
     return [...code.settings.messenger.buses.keys()]

@@ -3,6 +3,7 @@ import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { renderSymfonyIntegration } from '../../../templates/symfony/place.js';
+import { readClass } from '../../../templates/symfony/layout.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -100,7 +101,7 @@ function guardGeneratedCode({ workspace, service }: CodemodContext): void {
     'Storage/OutboxMessageFactory.php': 'findMapping',
     'Messenger/ReceivedEventIds.php': 'function share',
   };
-  if (!Object.entries(needs).every(([file, word]) => workspace.read(joinPath(service.outbox, file))?.includes(word)))
+  if (!Object.entries(needs).every(([file, word]) => readClass(workspace, service, file)?.includes(word)))
     refuse(
       'no-outbox',
       `The code in '${service.outbox}' is too old for integration events. Run 'outboxify update --write'.`,

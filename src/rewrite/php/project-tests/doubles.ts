@@ -1,7 +1,11 @@
 import type { Edit } from '../../../core/edit.js';
 import { getOrMake } from '../../../core/memo.js';
+import type { NewFile } from '../../../core/outcome.js';
 import { nameScopeAt } from '../../../frontends/php/names.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { placeClasses } from '../../../templates/symfony/place.js';
+import { readClass } from '../../../templates/symfony/layout.js';
 import { ask, type Plan } from '../rules/plan-state.js';
 import { isBlock } from '../source/flow.js';
 import { Imports } from '../source/imports.js';
@@ -51,6 +55,29 @@ export function passDoubles(plan: Plan, sites: readonly Construction[], injectio
       `It needs a '${[...injection.doubles.values()].join("' and a '")}', which cannot be added there.`,
     );
   return [...[...imports.values()].flatMap((each) => each.edits()), ...edits];
+}
+
+/** Returns the name of the generated in-memory class for `OutboxInterface` or `InboxInterface`. */
+export function doubleOf(type: string): string {
+  return `Testing/InMemory${shortName(type).replace(/Interface$/, '')}`;
+}
+
+/**
+ * Returns the in-memory classes that the service lacks, if these edits use one. Both come at once: branches that each added one
+ * would conflict in the record of generated code.
+ */
+export function renderDoubles({ context }: Plan['code'], edits: readonly Edit[]): readonly NewFile[] {
+  const { workspace, service } = context;
+  if (service.runtime === undefined || !edits.some(({ text }) => /\bInMemory(?:Out|In)box\(/.test(text))) return [];
+  const has = (name: string): boolean => readClass(workspace, service, `${name}.php`) !== null;
+  const missing = ['Outbox', 'Inbox']
+    .filter(has)
+    .map(doubleOf)
+    .filter((name) => !has(name));
+  return placeClasses(
+    context,
+    missing.map((name) => `${name}.php`),
+  );
 }
 
 export function askAboutTests(plan: Plan, sites: readonly Located[], why: string): void {

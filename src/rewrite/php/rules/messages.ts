@@ -85,7 +85,7 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
     (/Bundle\\/.test(message) && project.findClass(message) === null)
   )
     return;
-  const stamp = code.generatedClass('Outbox').replace(/Outbox$/, 'EventIdStamp');
+  const stamp = code.generatedClass('EventIdStamp');
   verdict.ask(
     questionId('consumer', message),
     `No handler of this service consumes '${shortName(message)}'. It will carry a '${stamp}', and Messenger rejects a message with a stamp whose class is missing. Does each consumer have that class, or ignore stamps?`,

@@ -1,6 +1,6 @@
 /** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
 import { hasSymfonyCode } from '../../../templates/symfony/application.js';
-import { joinPath } from '../../../workspace/paths.js';
+import { readClass } from '../../../templates/symfony/layout.js';
 import type { Plan } from './plan-state.js';
 
 /** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
@@ -9,15 +9,15 @@ export function hasCurrentScopes({ code }: Plan): boolean {
   return (
     !hasSymfonyCode(workspace, service, 'outbox') ||
     ['Outbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php'].every((file) =>
-      workspace.read(joinPath(service.outbox, file))?.includes('function commitSoFar('),
+      readClass(workspace, service, file)?.includes('function commitSoFar('),
     )
   );
 }
 
-/** Refuses generated code that is too old, or lacks a file. */
-export function requireGenerated(plan: Plan, file: string): void {
+/** Refuses generated code that is too old, or lacks a file or a text in it. */
+export function requireGenerated(plan: Plan, file: string, text = ''): void {
   const { workspace, service } = plan.code.context;
-  const isMissing = workspace.read(joinPath(service.outbox, file)) === null;
+  const isMissing = readClass(workspace, service, file)?.includes(text) !== true;
   if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan)))
     plan.verdict.refuse(
       'no-outbox',

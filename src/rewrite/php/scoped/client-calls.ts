@@ -130,6 +130,7 @@ export function stepsBelow(steps: readonly Step[], call: Level): readonly Step[]
 
 export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string): void {
   requireGenerated(plan, 'Routing/ConfirmedCalls.php');
+  requireGenerated(plan, 'Outbox.php', 'function publishWith(');
   if (call.route !== null) checkPortInKernels(plan, call.route.owner);
   const isAmqp = bus !== 'enqueue' && stepsBelow(plan.steps, call).length === 0;
   const ids = isAmqp

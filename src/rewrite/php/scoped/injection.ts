@@ -4,7 +4,7 @@ import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends
 import { providesInterface } from '../../../templates/symfony/interfaces.js';
 import type { PhpCode } from '../trace/code.js';
 import { findConstructions } from '../project-tests/constructions.js';
-import { passDoubles } from '../project-tests/doubles.js';
+import { doubleOf, passDoubles } from '../project-tests/doubles.js';
 import type { Plan } from '../rules/plan-state.js';
 import type { Imports } from '../source/imports.js';
 import { addConstructor, addSetters, extendConstructor, requiredCount, setterName } from '../source/members.js';
@@ -44,7 +44,7 @@ export class Injector {
   use(service: 'Outbox' | 'Inbox'): string {
     const { context, settings } = this.plan.code;
     const concrete = this.plan.code.generatedClass(service);
-    const contract = `${concrete}Interface`;
+    const contract = this.plan.code.generatedClass(`${service}Interface`);
     const type = providesInterface(context.workspace, context.service, service, settings.files) ? contract : concrete;
     const existing =
       this.owner === null
@@ -107,9 +107,7 @@ export class Injector {
     const sites = findConstructions(plan.code.project, owner, nameOf(place.file, place.node));
     const added = [...this.added];
     if (added.every(([, type]) => type.endsWith('Interface'))) {
-      const doubles = new Map(
-        added.map(([name, type]) => [name, type.replace(/(\w+)Interface$/, 'Testing\\InMemory$1')]),
-      );
+      const doubles = new Map(added.map(([name, type]) => [name, plan.code.generatedClass(doubleOf(type))]));
       return passDoubles(plan, sites, { doubles, constructor, isBySetter });
     }
     const needs = added.map(([name, type]) =>

@@ -18,6 +18,7 @@ import { checkMovable, type Wrapper } from '../source/closure.js';
 import type { Imports } from '../source/imports.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
 import type { Located } from '../source/nodes.js';
+import { renderDoubles } from '../project-tests/doubles.js';
 
 export type ScopeMethod = 'dualPublish' | 'storeOnly';
 
@@ -148,7 +149,11 @@ export function toResult(
   return {
     kind: 'edits',
     edits: [...edits, ...whitelist.edits],
-    newFiles: [...whitelist.newFiles, ...renderClientRoutes(code.context.workspace, code.context.service, routes)],
+    newFiles: [
+      ...whitelist.newFiles,
+      ...renderClientRoutes(code.context.workspace, code.context.service, routes),
+      ...renderDoubles(code, edits),
+    ],
     followUps: [...followUps, ...verdict.notes],
     answers: verdict.answered,
   };

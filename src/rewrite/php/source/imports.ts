@@ -2,6 +2,7 @@ import type { Edit } from '../../../core/edit.js';
 import { nameScopeAt, qualify } from '../../../frontends/php/names.js';
 import { shortName } from '../../../ir/php.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { compareImports } from '../../../templates/symfony/import-order.js';
 import { deleteStatement, indentAt, insert, lineEnd, withComments } from './layout.js';
 import type { PhpFile } from './nodes.js';
 
@@ -39,12 +40,14 @@ export class Imports {
   edits(): readonly Edit[] {
     const { file } = this;
     const scope = nameScopeAt(file, this.offset);
-    const names = [...this.added.values()].filter((name) => qualify(scope, shortName(name)) !== name).sort(byName);
+    const names = [...this.added.values()]
+      .filter((name) => qualify(scope, shortName(name)) !== name)
+      .sort(compareImports);
     const uses = this.statements().filter((node) => isClassImport(file, node));
     const anchor = this.anchor();
     if (anchor === undefined) return [];
     return names.map((name, index) => {
-      const next = uses.find((node) => byName(sourceOf(file, node).replace(/^use\s+\\?|;$/gi, ''), name) > 0);
+      const next = uses.find((node) => compareImports(sourceOf(file, node).replace(/^use\s+\\?|;$/gi, ''), name) > 0);
       if (next !== undefined) return insert(file, next.start, `use ${name};\n${indentAt(file.text, next.start)}`);
       const gap = uses.length === 0 && index === 0 ? '\n' : '';
       const end = withComments(file, anchor).end;
@@ -69,12 +72,6 @@ export class Imports {
       .flatMap((node) => (node.type === 'namespace_definition' && fieldOf(node, 'body')?.children) || node)
       .filter((node) => node.start >= start && node.end <= this.offset);
   }
-}
-
-/** The order of PHP-CS-Fixer's `ordered_imports`. */
-function byName(a: string, b: string): number {
-  const [left = '', right = ''] = [a, b].map((name) => name.replaceAll('\\', ' ').toLowerCase());
-  return left < right ? -1 : Number(left > right);
 }
 
 function isClassImport(file: PhpFile, node: PhpNode): boolean {

@@ -5,7 +5,7 @@ import { getOrMake, oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
-import { outboxNamespace } from '../../../templates/symfony/application.js';
+import { generatedClassName } from '../../../templates/symfony/application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -67,9 +67,9 @@ export class PhpCode {
     return isInFolder(file, this.context.service.outbox);
   }
 
-  /** The fully qualified name of a generated class. */
-  generatedClass(name: 'Outbox' | 'Inbox' | 'ClientCall' | 'BeforeCommit'): string {
-    return `${outboxNamespace(this.context.workspace, this.context.service) ?? 'App\\Outbox'}\\${name}`;
+  /** The fully qualified name of a generated class, such as `Routing/Route`. */
+  generatedClass(name: string): string {
+    return generatedClassName(this.context.workspace, this.context.service, name);
   }
 }
 

@@ -21,7 +21,7 @@ import {
 import { switchOffEvents } from '../integration/undo.js';
 import { isTestFile, PhpProject } from '../source/project.js';
 import { revertFile, revertLines } from './file-undo.js';
-import { findInjected, removeDoubles } from './test-undo.js';
+import { findInjected, removeDoubles, unusedDoubles } from './test-undo.js';
 import { isPhp } from '../../engine/languages.js';
 
 /**
@@ -41,8 +41,10 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
     for (const [each, files] of open) open.set(each, takeRemainder(current(), files, texts));
   }
   const service = serviceOf(resolveServices(workspace, config), record.file);
-  removeDoubles(workspace, service?.root ?? '.', record.file, texts);
-  const unused = service == null ? new Set<string>() : unusedRoutes(current(), config, service);
+  if (service != null) removeDoubles(workspace, service, record.file, texts);
+  const unused = new Set(
+    service == null ? [] : [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)],
+  );
   for (const [each, files] of open) {
     const rest = files.filter(({ file, before, afterHash }) => {
       const text = before === null ? workspace.read(file) : '';

@@ -1,8 +1,12 @@
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
+import { generatedClassName } from '../../../templates/symfony/application.js';
+import { classFile, type Placed } from '../../../templates/symfony/layout.js';
+import { isInFolder } from '../../../workspace/paths.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
 import { findConstructions, listOf, targetOf, type Construction } from '../project-tests/constructions.js';
+import { doubleOf } from '../project-tests/doubles.js';
 import { dropImport } from '../source/imports.js';
 import { deleteStatement } from '../source/layout.js';
 import { findItem, removeItem } from '../source/lists.js';
@@ -35,14 +39,14 @@ export function findInjected(
 /** Takes the doubles that a class no longer accepts out of tests that were written or edited since its rewrite. */
 export function removeDoubles(
   workspace: Workspace,
-  root: string,
+  service: Placed,
   file: string,
   texts: Map<string, string | null>,
 ): void {
   const before = workspace.read(file) ?? '';
   // The last one first, so that the positions of the others hold.
   for (const { owner, name, type } of findInjected(file, before, texts.get(file) ?? before).toReversed()) {
-    const project = new PhpProject(overlay(workspace, new Map(texts)), root);
+    const project = new PhpProject(overlay(workspace, new Map(texts)), service.root);
     const index = parametersOf(findMethod(owner, '__construct') ?? owner.node).findIndex(
       (each) => nameOf(owner.file, each) === `$${name}`,
     );
@@ -54,10 +58,18 @@ export function removeDoubles(
         ...new Map(edits.map((each) => [each.start, each])).values(),
       ]);
       // The rewrite of another class may have added the import.
-      const unused = dropImport(parseFile(path, text), (type ?? '').replace(/(\w+)Interface$/, 'Testing\\InMemory$1'));
+      const unused = dropImport(parseFile(path, text), generatedClassName(workspace, service, doubleOf(type ?? '')));
       texts.set(path, unused === null ? text : applyEdits(text, [unused]));
     }
   }
+}
+
+/** Returns the files of the in-memory classes that no test names. */
+export function unusedDoubles(workspace: Workspace, service: Placed): readonly string[] {
+  const project = new PhpProject(workspace, service.root);
+  return ['InMemoryOutbox', 'InMemoryInbox']
+    .filter((name) => project.filesMentioning(name).every((file) => isInFolder(file, service.outbox)))
+    .map((name) => classFile(service, `Testing/${name}.php`));
 }
 
 function removeArgument(site: Construction, name: string, index: number): readonly Edit[] {

@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace Oracle;
 
-use App\Outbox\Relay\Relay;
-use App\Outbox\Relay\RelayOptions;
+use App\Outbox\Runtime\Relay\Relay;
+use App\Outbox\Runtime\Relay\RelayOptions;
 use Doctrine\DBAL\Connection;
 use Doctrine\Persistence\ManagerRegistry;
 use Symfony\Component\HttpFoundation\Request;

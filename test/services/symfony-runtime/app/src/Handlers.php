@@ -7,8 +7,8 @@ namespace Acme\Shop;
 use Acme\Shop\Entity\Purchase;
 use Acme\Shop\Message\Call;
 use Acme\Shop\Message\StockChanged;
-use Acme\Shop\Outbox\Inbox;
-use Acme\Shop\Outbox\Outbox;
+use Acme\Shop\Outbox\Runtime\Inbox;
+use Acme\Shop\Outbox\Runtime\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
 

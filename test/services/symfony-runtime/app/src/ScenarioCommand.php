@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace Acme\Shop;
 
 use Acme\Shop\Entity\Purchase;
-use Acme\Shop\Outbox\Inbox;
-use Acme\Shop\Outbox\Messenger\ReceivedEventIds;
-use Acme\Shop\Outbox\Outbox;
+use Acme\Shop\Outbox\Runtime\Inbox;
+use Acme\Shop\Outbox\Runtime\Messenger\ReceivedEventIds;
+use Acme\Shop\Outbox\Runtime\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;

@@ -1,0 +1,14 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox;
+
+final class OutboxSettings
+{
+    /** The property or getter in which a message keeps its own id. Null if `eventId` means something else here. */
+    public const EVENT_ID_PROPERTY = 'eventId';
+
+    /** Transports whose consumers cannot load EventIdStamp yet. On these, only stored messages get the stamp. */
+    public const SKIPPED_TRANSPORTS = [];
+}
