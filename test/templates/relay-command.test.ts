@@ -6,7 +6,7 @@ import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { onlyRouteTypes } from '../../src/templates/route-types.js';
-import { temporaryProject } from '../project.js';
+import { flatLayout, temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";
 const routesFile = (entries: string): string =>

@@ -244,7 +244,7 @@ describe('outboxify update', () => {
     expect(
       await run(runRelay, folder, { write: true, transport: ['nest'], module: 'src/parcels.module.ts#ParcelsModule' }),
     ).toMatchObject({ outcome: 'written' });
-    expect(read(folder, 'src/outbox/relay/rows.ts')).toContain('"parcel_events"');
+    expect(read(folder, 'src/outbox/runtime/relay/rows.ts')).toContain('"parcel_events"');
     const records = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
       file.includes('generated'),
     );
