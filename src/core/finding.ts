@@ -189,6 +189,8 @@ export interface Subscriber extends Place {
   readonly idempotent?: string;
   /** The call by which a wrapper of the project hands it the message. Internal. */
   readonly via?: Span;
+  /** The function of its file that it calls, if it is a callback and makes no other call. Its inbox may be there. Internal. */
+  readonly forwardsTo?: { readonly name: string; readonly span: Span };
   /** It takes the messages of a subscription in a loop. Internal. */
   readonly isLoop?: boolean;
   /** Set if it is in another repository: the scan file that lists it. Internal. */

@@ -60,13 +60,28 @@ export function addLoads(edits: EditSet, file: string, modules: readonly string[
     return insertRequires(
       edits,
       file,
-      missing.map((module) => `require(${module})${style.semicolon}`),
+      missing.map((module) => `require(${module})${style.semicolon} // ${whyLoaded(module)}`),
     );
   const last = imports.at(-1);
-  for (const line of missing.map((module) => `import ${module}${style.semicolon}`)) {
+  for (const line of missing.map((module) => `import ${module}${style.semicolon} // ${whyLoaded(module)}`)) {
     if (last === undefined) edits.insert(file, source.statements[0]?.getStart() ?? 0, line + style.eol);
-    else edits.insert(file, ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end, style.eol + line);
+    else {
+      const end = ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end;
+      edits.insert(file, end, style.eol + line + endLine(edits, file, end));
+    }
   }
+}
+
+/** An import without names looks unused. */
+function whyLoaded(module: string): string {
+  if (module.includes('/join-shared')) return 'Lets scopes use the shared pool.';
+  return `Lets scopes see the ${module.includes('/enlist') ? 'queries' : 'messages'} of libraries.`;
+}
+
+/** A new line may end in a comment, which must not swallow code that follows in the same line. */
+function endLine(edits: EditSet, file: string, at: number): string {
+  const { text, style } = edits.open(file);
+  return /^[ \t]*\S/.test(text.slice(at)) ? style.eol : '';
 }
 
 function insertRequires(edits: EditSet, file: string, lines: readonly string[]): void {
@@ -91,7 +106,7 @@ function insertRequires(edits: EditSet, file: string, lines: readonly string[]):
   if (last === undefined)
     return edits.insert(file, source.statements[0]?.getStart() ?? 0, [...lines, '', ''].join(style.eol));
   const end = ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end;
-  edits.insert(file, end, ['', ...lines].join(style.eol));
+  edits.insert(file, end, ['', ...lines].join(style.eol) + endLine(edits, file, end));
 }
 
 function requiredBy(statement: ts.Statement): string | null {

@@ -128,11 +128,12 @@ export function factsOf({
 }
 
 /** The name that a subscriber's own code gives to its inbox, by whoever wrote it. Null: it gives none, or not as a text. */
-function consumerIn(workspace: Workspace, { file, span }: Subscriber): string | null {
-  const code = workspace.read(file)?.slice(span.start, span.end) ?? '';
+function consumerIn(workspace: Workspace, { file, span, forwardsTo }: Subscriber): string | null {
+  const { start, end } = forwardsTo?.span ?? span;
+  const code = workspace.read(file)?.slice(start, end) ?? '';
   const found =
     /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/.exec(code) ??
-    /\bwithInbox\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code) ??
+    /\bwithInbox(?:<[^]*?>)?\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code) ??
     /->handleOnce\([^'";]*,\s*(['"])([^'"$\\]+)\1\s*,/.exec(code);
   return found?.[2] ?? null;
 }

@@ -17,8 +17,9 @@ import { prove } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
 import { changed, toChanges, type Promised } from './engine/proof.js';
-import { breakLongLines } from './php/source/long-lines.js';
+import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
+import { breakLongLines } from './typescript/captured/long-lines.js';
 
 /** A rewrite that is proved, or the reasons why there is none. */
 export interface Prepared {
@@ -147,8 +148,8 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   const isOfPhp = isPhp(step.subject.file);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
   const changes = isOfPhp
-    ? plain.map((change) => breakLongLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
-    : await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
+    ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
+    : await format(input.workspace, plain);
   const proof = (isOfPhp ? provePhp : prove)({
     workspace: input.workspace,
     config: input.config,
@@ -171,6 +172,13 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     followUps: [...result.followUps, ...unresolvedRoutes(changes)],
     typesChecked: proof.typesChecked,
   };
+}
+
+async function format(workspace: Workspace, plain: readonly Change[]): Promise<readonly Change[]> {
+  const formatted = await formatChanges(workspace, plain);
+  // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
+  const broken = formatted.map((change) => (plain.includes(change) ? breakLongLines(workspace, change) : change));
+  return formatNewChanges(workspace, broken);
 }
 
 /** Routes that the user has to fill in. */
@@ -245,7 +253,8 @@ function preview(
   }
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
-    return { possible: true, reasons: [], patch: toPatch(toChanges(workspace, result.edits, result.newFiles)) };
+    const changes = toChanges(workspace, result.edits, result.newFiles).map((each) => breakLongLines(workspace, each));
+    return { possible: true, reasons: [], patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };
   }

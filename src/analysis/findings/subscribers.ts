@@ -5,7 +5,7 @@ import type { Span } from '../../core/place.js';
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import type { AnswerUse, Frontend, Signal } from '../../ir/frontend.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { hasKind, kindsIn, NO_KINDS, type Emitter } from '../domain/effects.js';
+import { childrenOf, hasKind, kindsIn, NO_KINDS, type CallNode, type Emitter, type Node } from '../domain/effects.js';
 import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { guarded } from '../interpreter/budget.js';
 import { evaluate } from '../interpreter/evaluate.js';
@@ -25,6 +25,7 @@ import { symbolKey } from '../symbols/program.js';
 import { findUnguardedWrites } from './inbox-coverage.js';
 import type { JoinsAtPool } from './joined-pools.js';
 import { findScopedWrites } from './inbox-scopes.js';
+import { visitSteps } from '../../ir/visit.js';
 
 /** A function that a bus calls with a message. */
 export interface Listener {
@@ -186,8 +187,20 @@ function toSubscriber(
     inbox: asksInbox && unguardedWrites.length === 0,
     ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
     ...(idempotent === undefined ? {} : { idempotent }),
+    ...(state.isJavaScript ? forwardingOf(listener, summary?.nodes ?? []) : {}),
     ...(listener.isLoop === true ? { isLoop: true } : {}),
     writes: hasKind(kinds, 'write') || scoped.writes || (isFlushed && hasKind(kinds, 'staged')),
     span,
   };
+}
+
+function forwardingOf({ fact, value }: Listener, nodes: readonly Node[]): Pick<Subscriber, 'forwardsTo'> {
+  let count = 0;
+  visitSteps(fact.body, ({ kind }) => void (count += Number(kind === 'call')));
+  if (count !== 1 || fact.decorators.length > 0) return {};
+  const callsIn = (body: readonly Node[]): readonly CallNode[] =>
+    body.flatMap((node) => (node.kind === 'call' ? node : childrenOf(node).flatMap(callsIn)));
+  const [call, other] = callsIn(nodes);
+  if (call?.callee.file !== value.file || other !== undefined) return {};
+  return { forwardsTo: { name: call.callee.name, span: call.callee.span } };
 }

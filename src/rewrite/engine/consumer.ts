@@ -31,6 +31,7 @@ export function consumerOf(
     .filter(
       ({ file, span }) => file.startsWith(prefix) && (file !== subscriber.file || span.start !== subscriber.span.start),
     )
+    .flatMap((each) => [each, { ...each, name: each.forwardsTo?.name ?? each.name }])
     .flatMap(namesOf);
   const name = namesOf(subscriber).find((each) => each !== null && each !== '' && !others.includes(each));
   return name === undefined ? null : `${service.name}.${name ?? ''}`.slice(0, 255);

@@ -58,7 +58,7 @@ export function compareUndo(scans: Scans, record: UndoRecord, others: Others): s
   const own = isInbox || (others === 'follow' && !isFinal) ? [] : findingsOf(scans.after, record);
   return (
     findWrongStage(own, isFinal ? 'dual-publish' : 'legacy') ??
-    (others === 'stay' ? compareHandlers(scans, record) : null) ??
+    (others === 'stay' ? compareHandlers(scans, record, guardedIn(scans.before)) : null) ??
     compareSubscribers(scans, isOwn)
   );
 }
@@ -72,7 +72,7 @@ function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): str
   // What the subscriber publishes is stored from now on, and a handler's kind may change when its caller gets a transaction.
   const keysOf = ({ result }: Analysis, { span }: Subscriber): readonly string[] =>
     result.findings
-      .filter(({ handler }) => !isWithin(handler.span, span))
+      .filter(({ handler }) => !isWithin(handler.span, span) && !isForwardedTo(handler, now))
       .map(({ handler, stage }) => `${handler.file} ${handler.name} ${stage}`);
   return (
     compareSubscribers(scans, own) ??
@@ -109,10 +109,19 @@ function findWrongStage(findings: readonly Finding[], stage: Stage): string | nu
     : `'${wrong.handler.name}' would be at '${wrong.stage}' and not at '${stage}' (publish in ${wrong.publish.file}:${wrong.publish.line}).`;
 }
 
-function compareHandlers({ before, after }: Scans, subject: Named): string | null {
+/** Whether a handler is the function that holds the inbox of one of these subscribers. */
+function isForwardedTo(handler: Named, subscribers: readonly Subscriber[]): boolean {
+  return subscribers.some(({ file, forwardsTo }) => file === handler.file && forwardsTo?.name === handler.name);
+}
+
+function compareHandlers(
+  { before, after }: Scans,
+  subject: Named,
+  subscribers: readonly Subscriber[] = [],
+): string | null {
   const keysOf = ({ result }: Analysis): readonly string[] =>
     result.findings
-      .filter(({ handler }) => !isSame(handler, subject))
+      .filter(({ handler }) => !isSame(handler, subject) && !isForwardedTo(handler, subscribers))
       .map(
         ({ handler, kind, stage, publish }) =>
           `${handler.file} ${handler.name} ${kind} ${stage} ${publish.destination ?? ''}`,

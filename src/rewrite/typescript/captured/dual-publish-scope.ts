@@ -21,6 +21,7 @@ import { describe, fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, wrapSpan } from './wrap.js';
+import { withTrailingReturn } from './trailing-return.js';
 
 /** Puts a `withOutbox` scope around the writes and publishes, enlists the queries and captures the messages. */
 export const dualPublishScope = {
@@ -92,7 +93,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     const options = renderOptions(events, needs, edits.set.open(fileOf(span.fn)).style);
     wrapSpan(
       edits.set,
-      span,
+      'list' in span && onError === null ? withTrailingReturn(span) : span,
       (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
     );
   }

@@ -12,7 +12,7 @@ import { checkAcknowledgements } from './inbox/acknowledgement.js';
 import { consumerOf } from '../../engine/consumer.js';
 import { findDatabase, writeDatabase } from './inbox/database.js';
 import { askAboutEffect, markIdempotent } from './inbox/idempotent.js';
-import { findDelivery } from './inbox/message.js';
+import { findDelivery, forwardDelivery } from './inbox/message.js';
 import { markOtherWrites } from './inbox/other-database.js';
 import { checkRetries } from '../rules/retries.js';
 import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
@@ -33,12 +33,18 @@ import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { hasTableCode } from '../../../templates/table-code.js';
+import { findForwardedTo } from './inbox/forwarding.js';
 
 /** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
 export const inboxScope = {
   id: 'inbox-scope',
   title: 'Record the delivery in one transaction with the work, and skip a duplicate',
-  plan: (subscriber, context) => guarded(() => plan(subscriber, context)),
+  plan(subscriber, context) {
+    const target =
+      context.idempotent === null && subscriber.writes ? findForwardedTo(new Code(context, true), subscriber) : null;
+    const forwarded = target === null ? null : guarded(() => plan(subscriber, context, target));
+    return forwarded?.kind === 'edits' ? forwarded : guarded(() => plan(subscriber, context, null));
+  },
 } as const satisfies SubscriberCodemod;
 
 const ONCE = 'The work and its inbox record now commit together, and a duplicate skips the work.';
@@ -54,13 +60,15 @@ const SNIPPET = `await withInbox({ consumer: 'service.name', message, database: 
 });
 // Acknowledge here.`;
 
-function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
+/** `target` is the function that gets the inbox, if that is not the subscribed one. */
+function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionNode | null): CodemodResult {
   const { name, file, line } = subscriber;
   const verdict = new Verdict(context.answers);
   const code = new Code(context, true);
   const edits = new ScopeEdits(code, verdict);
-  const host = code.functionAt(subscriber.span);
-  if (host?.body === undefined)
+  const subscribed = code.functionAt(subscriber.span);
+  const host = target ?? subscribed;
+  if (subscribed === null || host?.body === undefined)
     refuse('subscriber-shape', `The function '${name}' (${file}:${line}) could not be found again.`);
   const blocked = (): CodemodResult => {
     const { reasons, questions } = verdict;
@@ -69,11 +77,10 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
 
   const scratch = new Verdict(context.answers);
-  const delivery = findDelivery(
-    { code, edits, verdict: subscriber.writes ? verdict : scratch },
-    subscriber,
-    host as FunctionNode & { body: ts.Node },
-  );
+  const tools = { code, edits, verdict: subscriber.writes ? verdict : scratch };
+  const received = findDelivery(tools, subscriber, subscribed as FunctionNode & { body: ts.Node });
+  const delivery =
+    received === null || target === null ? received : forwardDelivery(tools, received, subscribed, target);
   const body = delivery?.body ?? host.body;
   const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
@@ -105,7 +112,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const obstacle = scratch.reasons[0]?.message ?? (database === null ? NO_DATABASE : NO_WORK);
   const effect = writesOwn ? null : askAboutEffect(state, canRecord ? null : obstacle);
   if (verdict.questions.length > 0 && !canRecord && effect !== null) return blocked();
-  if (effect === 'idempotent') return markIdempotent(code, host, null, verdict.answered);
+  if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
   if (work === null && ts.isBlock(body))
     verdict.refuse(
       'subscriber-shape',
@@ -123,13 +130,13 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
         },
       ],
     );
-  const unread = findUnreadUse(code, host);
+  const unread = findUnreadUse(code, subscribed);
   if (unread !== undefined)
     verdict.refuse(
       'subscriber-shape',
       `${describe(unread)} gives '${name}' work that cannot be followed, and the inbox would run it, too. Make that call in a function, or at the top of its module.`,
     );
-  const varying = findVaryingPart(code, host);
+  const varying = findVaryingPart(code, subscribed);
   if (varying !== null)
     verdict.ask(
       handlerQuestionId(state, 'subscriptions'),
@@ -157,7 +164,8 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const needs = planTransaction(state, isKept);
   checkService(state);
   const events = planEvents(state, modes);
-  const consumer = consumerOf(subscriber, context, (each) => subscriptionLabel(code.functionAt(each.span)));
+  const named = target === null ? subscriber : { ...subscriber, name: subscriber.forwardsTo?.name ?? name };
+  const consumer = consumerOf(named, context, (each) => subscriptionLabel(code.functionAt(each.span)));
   if (consumer === null)
     verdict.refuse(
       'subscriber-shape',

@@ -145,7 +145,7 @@ function assignmentsTo(field: ts.PropertyAccessExpression): readonly ts.Expressi
 }
 
 /** Returns what Nest injects a member by: the argument of `@Inject`, or the class of a parameter without decorators. */
-function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
+export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
   const [decorator, other] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
   if (decorator === undefined)
     return ts.isParameter(member) && member.type !== undefined && ts.isTypeReferenceNode(member.type)

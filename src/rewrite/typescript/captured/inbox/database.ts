@@ -15,6 +15,7 @@ import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
 import { toPoolSteps } from './pool-roots.js';
 import { forService } from '../../../../templates/old-typeorm.js';
+import { fieldsOf, findInjected } from './injected.js';
 
 export interface DatabaseSource extends ClientSource {
   /** A constant that its file has to export first. */
@@ -61,7 +62,7 @@ function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseS
     ...queries.flatMap((step) => throughFields(state, step) ?? []),
     ...roots.flatMap((root) => ofPrivateConstant(state, root) ?? []),
   ];
-  return found;
+  return found === null ? null : (findInjected(state.host, found, orm) ?? found);
 }
 
 /** Adds what the expression needs to the subscriber's file, and returns its text there. */
@@ -79,14 +80,9 @@ export function writeDatabase(
   for (const each of imports) if (!moduleNames(source).has(each.name)) edits.import(host, each);
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
   if (!FIND.test(text) || owner === undefined) return text;
-  const members = owner.members.flatMap((each): readonly (ts.ParameterDeclaration | ts.PropertyDeclaration)[] =>
-    ts.isConstructorDeclaration(each)
-      ? each.parameters.filter((one) => ts.isParameterPropertyDeclaration(one, each))
-      : ts.isPropertyDeclaration(each)
-        ? [each]
-        : [],
-  );
-  const present = members.find(({ type }) => type?.getText() === 'ModuleRef')?.name.getText();
+  const present = fieldsOf(owner)
+    .find(({ type }) => type?.getText() === 'ModuleRef')
+    ?.name.getText();
   const name = present ?? freeName(['moduleRef', 'inboxModuleRef'], new Set(owner.getText().match(/\w+/g)));
   if (present === undefined) {
     const file = fileOf(owner);

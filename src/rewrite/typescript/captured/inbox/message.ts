@@ -56,6 +56,18 @@ export function findDelivery(
   return message === null ? null : { body: fn.body, message };
 }
 
+/** Like `findDelivery`, in the function to which a subscriber passes its arguments. */
+export function forwardDelivery(
+  tools: Tools,
+  { message }: Delivery,
+  from: FunctionNode,
+  to: FunctionNode,
+): Delivery | null {
+  const index = from.parameters.findIndex(({ name }) => name.getText() === message);
+  const name = index < 0 ? null : nameOf(tools, to, index, false);
+  return name === null || to.body === undefined ? null : { body: to.body, message: name };
+}
+
 function takesBatch(fn: FunctionNode): boolean {
   const name = (ts.isPropertyAssignment(fn.parent) ? fn.parent.name : fn.name)?.getText() ?? '';
   const isSqsBatch = decoratorsOf(fn).some((each) => /^@SqsMessageHandler\([^]*,\s*true\s*\)$/.test(each.getText()));
