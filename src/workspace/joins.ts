@@ -11,7 +11,7 @@ type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 /** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
 const JOIN =
   /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
-const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\bwith(?:Out|In)box\(/m;
+const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\b[wW]ith(?:Out|In)box\(/m;
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
@@ -65,7 +65,7 @@ function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Servi
     )
       continue;
     const text = workspace.read(file) ?? '';
-    const found = /joinPool|with(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
+    const found = /joinPool|[wW]ith(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
     if (found !== null) return { file, line: text.slice(0, found.index + found[0].length).split('\n').length };
   }
   return null;

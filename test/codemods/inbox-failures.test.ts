@@ -61,7 +61,7 @@ new Worker('bills', bill);`);
   writeFileSync(file, current);
   const { asked, code } = await write('inbox', 'bill');
   expect(asked).toEqual(['result']);
-  expect(code).toMatch(/withInbox<.*keep: true[^]*catch[^]* as Promise</);
+  expect(code).toMatch(/withInbox<[^}]*keep: true[^]*catch[^]* as Promise</);
 });
 
 test('a catch that writes and rejects the message stays outside, and callbacks are named by their queues', async () => {
@@ -82,7 +82,7 @@ test('a catch that writes and rejects the message stays outside, and callbacks a
 }`);
   const { code } = await write('inbox', 'src/bills.ts:6');
   expect(code).toMatch(
-    /try \{[^]*withInbox\(\{ consumer: 'bills.bills.queues.bills'.*keep: true[^]*\}\);\s+channel.ack/,
+    /try \{[^]*withInbox\(\{\s+consumer: 'bills.bills.queues.bills'[^}]*keep: true[^]*\}\);\s+channel.ack/,
   );
   const records = path.join(cwd, '.outboxify/undo');
   const record = readFileSync(path.join(records, readdirSync(records)[0]), 'utf8');

@@ -17,6 +17,7 @@ import { toldOfHandler } from './decorator-metadata.js';
 import { interceptorsOf, takesResult } from './interceptors.js';
 import { homeOf, type InterpreterState, type Summary } from './state.js';
 import { summarizeFunction, type Run } from './summaries.js';
+import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
 /** What is around the methods of the project, as far as it was asked for. */
 export type Arounds = Map<string, Around | null>;
@@ -49,7 +50,12 @@ interface Method {
 
 /** What a method does that the project has put code around. Null: it has not, or what that does is nothing to us. */
 export function runAround(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
-  if (!state.isJavaScript || fact.decorators.length === 0 || fact.classId === null || run.value.isBare === true)
+  if (
+    !state.isJavaScript ||
+    fact.decorators.every(isScopeDecorator) ||
+    fact.classId === null ||
+    run.value.isBare === true
+  )
     return null;
   const key = `${functionKey(run.value.file, run.value.id)}(${valueKey(run.value.self)})`;
   let around = state.arounds.get(key);

@@ -10,6 +10,7 @@ import { memberValue } from './members.js';
 import { moduleFrame, valueOfSymbol } from './modules.js';
 import { homeOf, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
+import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
 /** A decorator of a package, and what it is given. */
 interface Part {
@@ -30,6 +31,7 @@ export function composedOf(state: InterpreterState, file: string, decorator: Dec
 }
 
 function find(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
+  if (isScopeDecorator(decorator)) return UNKNOWN;
   const named = namedValue(state, file, decorator.name);
   const fn = alternatives(named).find((each): each is FunctionValue => each.kind === 'function');
   if (!decorator.isCalled || fn === undefined) return named;

@@ -4,6 +4,7 @@ import { allSteps, boundNames, dotted, visitExpression, visitSteps } from '../..
 import type { FunctionValue, Options, Scope } from '../domain/values.js';
 import type { Call } from './calls.js';
 import type { Frame, InterpreterState } from './state.js';
+import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
 /** The options of a call that stay what they are in the whole run of the callee; undefined: there are none. */
 export function optionsOf(
@@ -14,7 +15,7 @@ export function optionsOf(
   const [{ program }, { file }] = [state, frame];
   const decided = state.model.decideTests(state, frame, fn, call) ?? undefined;
   const fact = program.functionFact(fn.file, fn.id);
-  if (fn.preset !== undefined || fn.isGivenList === true || fact.decorators.length > 0) return decided;
+  if (fn.preset !== undefined || fn.isGivenList === true || !fact.decorators.every(isScopeDecorator)) return decided;
   let options = decided && new Map(decided);
   call.fact.args.forEach((arg, index) => {
     const [given, parameter] = [call.args[index], fact.parameters[index]];

@@ -4,6 +4,7 @@ import { isUnread } from '../../ir/modules.js';
 import { dotted, expressionsOf, partsOf } from '../../ir/visit.js';
 import type { Program } from './program.js';
 import { constantText, declaredAt, tokenKey, variableValue, type Placed } from './tokens.js';
+import { isScopeDecorator } from './scope-decorator.js';
 
 /** Decorators that lead to more code than this may say anything. */
 const MOST_PLACES = 1000;
@@ -25,6 +26,7 @@ export function mayPut(
   { file, decorator }: { readonly file: string; readonly decorator: DecoratorFact },
   key: string,
 ): boolean {
+  if (isScopeDecorator(decorator)) return false;
   let keys = knownIn(program).get(decorator);
   if (keys === undefined) knownIn(program).set(decorator, (keys = find(program, file, decorator)));
   return (
@@ -46,7 +48,8 @@ export function decoratorCode(program: Program): readonly Placed[] {
       ...functions.flatMap((fact) => [fact, ...fact.parameters]),
     ];
     const byName = new Map(owners.flatMap(({ decorators }) => decorators).map((each) => [each.name, each]));
-    for (const decorator of byName.values()) addBehind({ file, expression: calleeOf(decorator) });
+    for (const decorator of byName.values())
+      if (!isScopeDecorator(decorator)) addBehind({ file, expression: calleeOf(decorator) });
   }
   // A map goes on over what is added to it.
   for (const place of found.values()) addBehind(place);

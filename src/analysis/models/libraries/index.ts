@@ -3,12 +3,13 @@ import type { Model } from '../../interpreter/model.js';
 import { callExternal, callSymbol } from './calls.js';
 import { externalInstance, subscribesBase } from './constructions.js';
 import { callPipe } from './pipes.js';
-import { withCapturedArguments } from './scope-calls.js';
+import { noteDecoratedScope, withCapturedArguments } from './scope-calls.js';
 import { callSpecial } from './special-calls.js';
 
 /** Calls into packages. It looks each one up in the adapters, and passes it to the ORM, bus or other model that it concerns. */
 export const librariesModel: Model = {
   specialForm: callPipe,
+  finish: noteDecoratedScope,
   arguments: (state, { file }, call) => withCapturedArguments(state, file, call),
   call(state, frame, target, call) {
     switch (target.kind) {

@@ -5,6 +5,7 @@ import type { FunctionFact } from '../../../ir/facts.js';
 import { COMMON_METHOD } from '../../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { Program } from '../../symbols/program.js';
+import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 
 /** A name that more functions have says nothing of which one is meant. */
 const MOST_NAMESAKES = 3;
@@ -13,7 +14,7 @@ const functionsByName = oncePerObject((program: Program) =>
   groupBy(
     [...program.files.values()].flatMap(({ file, functions }) =>
       functions
-        .filter(({ name, hasBody, decorators }) => name !== null && hasBody && decorators.length === 0)
+        .filter(({ name, hasBody, decorators }) => name !== null && hasBody && decorators.every(isScopeDecorator))
         .map((fact) => ({ file, fact })),
     ),
     ({ fact }) => fact.name,

@@ -1,13 +1,17 @@
 import { isWithin, type Span } from '../../../core/place.js';
-import type { Expression } from '../../../ir/facts.js';
+import type { Expression, FunctionFact } from '../../../ir/facts.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState, ScopeFunction } from '../../interpreter/state.js';
 import { spanKey, spanOf } from '../../symbols/keys.js';
+import { isScopeDecorator } from '../../symbols/scope-decorator.js';
+import { evaluate } from '../../interpreter/evaluate.js';
+import { moduleFrame } from '../../interpreter/modules.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
 
-/** A call of `withOutbox`. */
+/** A call of `withOutbox`, or a method with its decorator. */
 export interface ScopeCall {
   readonly span: Span;
   readonly line: number;
@@ -59,10 +63,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       commits.set(spanKey(span), span);
       return UNKNOWN;
     case 'with-outbox': {
-      const events = itemsOf(fieldOf(first, 'events')).map((route) => ({
-        type: textOf(fieldOf(route, 'type')),
-        transport: textOf(fieldOf(route, 'transport')),
-      }));
+      const events = eventsOf(fieldOf(first, 'events'));
       const scope = { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events };
       // An outer scope comes before those inside it.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
@@ -97,6 +98,29 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'after-commit':
       return run(first, []);
   }
+}
+
+/** Records the scope of a method with `@WithOutbox`. */
+export function noteDecoratedScope(state: InterpreterState, { file, home }: Frame, fact: FunctionFact): void {
+  const decorator = fact.decorators.find(isScopeDecorator);
+  if (decorator?.args[0] === undefined) return;
+  const symbol = state.program.lookup(file, decorator.name);
+  if (symbol?.kind !== 'function' || !state.isScopeRuntime(symbol.file)) return;
+  const options = evaluate(state, moduleFrame(state, file), decorator.args[0]);
+  const value = fieldOf(options, 'events');
+  const events = value.kind === 'function' ? eventsOf(summarizeFunction(state, { value, args: [], home }).value) : [];
+  const span = { file, start: decorator.start, end: fact.end };
+  const stage = textOf(fieldOf(options, 'stage'));
+  const { scopes, keeping } = scopeCallsOf(state);
+  scopes.set(spanKey(span), { span, line: decorator.line, stage, events, handsOverExit: false });
+  if (mayKeep(options)) keeping.set(spanKey(span), span);
+}
+
+function eventsOf(routes: Value): ScopeCall['events'] {
+  return itemsOf(routes).map((route) => ({
+    type: textOf(fieldOf(route, 'type')),
+    transport: textOf(fieldOf(route, 'transport')),
+  }));
 }
 
 function namesExit(result: Value): boolean {

@@ -22,6 +22,7 @@ import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, wrapSpan } from './wrap.js';
 import { withTrailingReturn } from './trailing-return.js';
+import { canDecorate, decorate } from './decorate.js';
 
 /** Puts a `withOutbox` scope around the writes and publishes, enlists the queries and captures the messages. */
 export const dualPublishScope = {
@@ -59,7 +60,12 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     if ('list' in span) checkMovable(span, verdict);
     const steps = traceSpan(() => new Tracer(code, findings, verdict), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
-    return { span, ...planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits }) };
+    const scope = planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits });
+    const isDecorated = kind === 'handler' && scope.onError === null && 'list' in span && canDecorate(code, span);
+    edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
+    edits.loadForLibraries(span.fn, steps);
+    for (const event of scope.events) edits.needRoute(span.fn, event);
+    return { span, isDecorated, ...scope };
   });
   if (scopes.length === 0 || scopes.length < hosts.length)
     verdict.refuse(
@@ -89,13 +95,15 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { workspace, service } = context;
   if (findCodeFile(workspace, service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
-  for (const { span, events, needs, onError } of scopes) {
-    const options = renderOptions(events, needs, edits.set.open(fileOf(span.fn)).style);
-    wrapSpan(
-      edits.set,
-      'list' in span && onError === null ? withTrailingReturn(span) : span,
-      (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
-    );
+  for (const { span, events, needs, onError, isDecorated } of scopes) {
+    const options = renderOptions(events, needs, edits.set.open(fileOf(span.fn)).style, isDecorated);
+    if (isDecorated) decorate(edits.set, span.fn, options);
+    else
+      wrapSpan(
+        edits.set,
+        'list' in span && onError === null ? withTrailingReturn(span) : span,
+        (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
+      );
   }
   return {
     kind: 'edits',
@@ -142,15 +150,11 @@ function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void 
 }
 
 function planScope(state: ScopeState): PlannedScope {
-  const { span, steps, edits } = state;
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needs = planTransaction(state);
   checkService(state);
   checkCallers(state);
   const events = planEvents(state, modes);
-  edits.needFunction(span.fn, 'withOutbox');
-  edits.loadForLibraries(span.fn, steps);
-  for (const event of events) edits.needRoute(span.fn, event);
   return { events, needs, onError: checkCatches(state) };
 }

@@ -90,15 +90,20 @@ export function renderNeeds(
   ];
 }
 
-/** Returns the first argument of `withOutbox`. */
-export function renderOptions(events: readonly ScopeEvent[], needs: TransactionNeeds | null, style: TextStyle): string {
+/** Returns the first argument of `withOutbox`, or of its decorator. */
+export function renderOptions(
+  events: readonly ScopeEvent[],
+  needs: TransactionNeeds | null,
+  style: TextStyle,
+  isDecorator = false,
+): string {
   const others = events.filter(({ mode }) => mode !== 'awaited');
   const [first] = others;
   const byType = others.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
   const isUniform = events.every(({ mode }) => mode === first?.mode);
   const fields = [
     `stage: ${quoted(style, 'dual-publish')}`,
-    `events: [${events.map(({ route }) => route.name).join(', ')}]`,
+    `events: ${isDecorator ? '() => ' : ''}[${events.map(({ route }) => route.name).join(', ')}]`,
     ...(first === undefined ? [] : [`send: ${isUniform ? quoted(style, first.mode) : `{ ${byType.join(', ')} }`}`]),
     ...(needs === null ? [] : renderNeeds(needs, style)),
   ];

@@ -34,6 +34,7 @@ import { askForLaterWrite } from './send-order.js';
 import { separateModes } from './send-modes.js';
 import type { ScopeState } from './scope-edits.js';
 import { indexOf } from '../trace/step-index.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
 
 export interface Captured {
   /** How today's code treats each publish that this scope has to name. */
@@ -70,7 +71,9 @@ export function capturePublishes(state: ScopeState): Captured {
       );
     waitForLateCapture(state, step, flow, deferred);
     if (step.bus.isAsync || block !== null || callbackOf(step) !== undefined) askForLaterWrite(state, step, flow, uses);
-    const isScoped = levelsOf(step).some(({ frame }) => frame.kind === 'scope');
+    const isScoped = levelsOf(step).some(
+      ({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null,
+    );
     if (!isScoped && isStoredByHandler(state, step)) stored.push(step);
     else if (!isScoped) modes.set(step, uses?.swallowsError === true && !flow.isUnawaited ? 'caught' : modeOf(flow));
     blocks.set(step, block);

@@ -33,6 +33,7 @@ import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
   withOutbox: 'scope',
+  WithOutbox: 'decorator',
   waitFor: 'scope',
   afterCommit: 'scope',
   commitSoFar: 'scope',
@@ -170,7 +171,7 @@ export class ScopeEdits implements SpanEdits {
       !ts.findAncestor(declared, ts.isParameter);
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
-    const isForwarded = !/^with(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
+    const isForwarded = !/^[wW]ith(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);

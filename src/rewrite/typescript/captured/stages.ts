@@ -7,6 +7,7 @@ import { findTransactionCallers } from '../trace/callers.js';
 import { Code } from '../trace/code.js';
 import { propertyOf } from '../trace/constants.js';
 import { rangeOf } from '../trace/trace.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
 
 /** Returns the `stage` of each `withOutbox` through which a publish of a handler runs: its own, or else its callers'. */
 export function findStages(findings: HandlerFindings, context: CodemodContext): readonly ts.StringLiteralLike[] {
@@ -15,10 +16,14 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
   const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
   const stages: ts.StringLiteralLike[] = [];
   const add = (node: ts.Node): void => {
-    const [options] = ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox' ? node.arguments : [];
+    const [options] =
+      ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox'
+        ? node.arguments
+        : [findDecoratorOptions(node) ?? undefined];
     const stage = options && propertyOf(code, { node: options, frame: null }, 'stage')?.node;
     if (stage !== undefined && ts.isStringLiteralLike(stage) && !stages.includes(stage)) stages.push(stage);
   };
+  if (handler !== null) add(handler);
   if (handler !== null)
     walk(handler, (node) => {
       if (ts.isCallExpression(node) && sites.some(({ span }) => isWithin(span, rangeOf(node)))) add(node);

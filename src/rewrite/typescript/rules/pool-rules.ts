@@ -72,7 +72,7 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
   if (met !== undefined)
     verdict.refuse(
       'shared-library',
-      `This scope would run inside or around ${describe(met.scope.expression)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
+      `This scope would run inside or around ${describe(ts.isCallExpression(met.scope) ? met.scope.expression : met.scope.parent)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
     );
 }
 

@@ -8,6 +8,7 @@ import { oncePerView } from './code.js';
 import { externalRole, isAssertion, methodOf } from './external-calls.js';
 import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
+import { otherDecoratorsOf } from './scope-decorator.js';
 
 /** Whether a node can be a step, or lead to one. */
 function isAction(node: ts.Node): boolean {
@@ -63,7 +64,7 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({
   isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),
   /** One that changes when, or in which transaction, the function runs. */
-  decorator: decoratorsOf(fn).find(changesRun),
+  decorator: otherDecoratorsOf(fn).find(changesRun),
 }));
 
 /** The name of an event is no option of its listener. */

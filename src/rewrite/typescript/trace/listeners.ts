@@ -1,9 +1,9 @@
 import { ts } from '../../../core/typescript.js';
-import { decoratorsOf } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import type { Frame, FrameKind } from './trace.js';
 import { useOf } from './uses.js';
+import { otherDecoratorsOf } from './scope-decorator.js';
 
 /** Whether a node is an `emit` of EventEmitter2 that stands alone, so that `emitAsync` can replace it. */
 export function isEmit(code: Code, node: ts.Node): node is ts.CallExpression {
@@ -28,7 +28,7 @@ export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | 
     !['emit', 'emitAsync'].some((method) => isOfEventEmitter2(code, site, method))
   )
     return null;
-  const [only, other] = decoratorsOf(fn).map(({ expression }) => expression);
+  const [only, other] = otherDecoratorsOf(fn).map(({ expression }) => expression);
   if (
     only === undefined ||
     other !== undefined ||

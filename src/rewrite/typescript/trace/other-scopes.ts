@@ -4,15 +4,18 @@ import { serviceOf } from '../../../workspace/services.js';
 import type { Code } from './code.js';
 import { findInSources } from './sources.js';
 import { fileOf } from './trace.js';
+import { findDecoratorOptions } from './scope-decorator.js';
 
-/** Returns the calls of `withOutbox` and `withInbox` in a service's own code. */
-export function findScopes(code: Code): readonly ts.CallExpression[] {
+/** Returns the calls of `withOutbox` and `withInbox` in a service's own code, and the bodies under `@WithOutbox`. */
+export function findScopes(code: Code): readonly ts.Node[] {
   const { service, services } = code.context;
-  return findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter(
-    (call) =>
-      /^with(?:Out|In)box$/.test(call.expression.getText()) &&
-      (serviceOf(services, fileOf(call)) ?? service).root === service.root,
+  const calls = findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter((call) =>
+    /^with(?:Out|In)box$/.test(call.expression.getText()),
   );
+  const bodies = findInSources(code, /@WithOutbox\(/, ts.isBlock).filter(
+    ({ parent }) => findDecoratorOptions(parent) !== null,
+  );
+  return [...calls, ...bodies].filter((node) => (serviceOf(services, fileOf(node)) ?? service).root === service.root);
 }
 
 /** Returns a node, the functions around it, and every call that leads to one of those. */

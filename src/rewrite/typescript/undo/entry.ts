@@ -26,7 +26,11 @@ export function undoEntry(
     .flatMap(({ files }) => files);
   const isUsed = (name: string): boolean => {
     // A shared library reaches the service's `enlist` if that is loaded.
-    if (name === 'enlist' && libraryOutboxes(workspace).length > 0 && ['withOutbox', 'withInbox'].some(isUsed))
+    if (
+      name === 'enlist' &&
+      libraryOutboxes(workspace).length > 0 &&
+      ['withOutbox', 'WithOutbox', 'withInbox'].some(isUsed)
+    )
       return true;
     const present = projectOf(workspace)
       .filesMentioning(name)

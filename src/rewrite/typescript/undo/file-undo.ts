@@ -8,6 +8,7 @@ import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '..
 import { addedImports, importLines, linesOf, undoImports, type Versions } from './imports.js';
 import { namesAround, nodeAtLine, ownersOfLines, placeOf } from './places.js';
 import { changedSince } from '../../engine/undo-records.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
 
 /** A hunk that takes a part of a rewrite back, and where it is. */
 export interface Part {
@@ -41,7 +42,8 @@ export function toFileUndo(versions: Versions): FileUndo {
     const node =
       (hunk.from.length > 0 ? first : ts.findAncestor(first, (each) => each.pos <= (above?.pos ?? 0))) ?? source;
     const isBody = (each: ts.Node): boolean =>
-      ts.isBlock(each) && isFunctionNode(each.parent) && !ts.isConstructorDeclaration(each.parent);
+      findDecoratorOptions(each) !== null ||
+      (ts.isBlock(each) && isFunctionNode(each.parent) && !ts.isConstructorDeclaration(each.parent));
     const names = namesAround(node);
     const isShared = names.length > 0 && names.at(-1) !== 'constructor';
     return {
@@ -79,7 +81,7 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   const located = locate(undo, now, hunks).filter((hunk) => hunk !== null);
   if (located.length < hunks.length) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
-  const hasScope = /\bwith(?:Out|In)box\(/.test(code);
+  const hasScope = /\b[wW]ith(?:Out|In)box\(/.test(code);
   const isLoader = (text: string): boolean =>
     /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);
   const text = undoImports(undo, code, hasScope && (needs.hasLibrary || isLoader(code))).replace(

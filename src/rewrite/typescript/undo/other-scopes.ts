@@ -13,16 +13,17 @@ import { placeOf } from './places.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { contextFor } from '../../engine/context.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
 
 /** Returns the functions, as `placeOf` names them, that run in a scope other than those that `isUndone` picks. */
 export function placesInScopes(
   workspace: Workspace,
   config: Config,
-  isUndone: (scope: ts.CallExpression) => boolean,
+  isUndone: (scope: ts.Node) => boolean,
 ): ReadonlySet<string> {
   const callbacks = findScopes(workspace)
     .filter((scope) => !isUndone(scope))
-    .flatMap((scope) => scope.arguments.filter((each): each is FunctionNode & ts.Expression => isFunctionNode(each)));
+    .flatMap(workOf);
   if (callbacks.length === 0) return new Set();
   const input = { workspace, config, analysis: analyse(workspace, config) };
   return new Set(
@@ -33,7 +34,7 @@ export function placesInScopes(
 /** Whether any scope runs a function. */
 export function runsInScope(span: Span, context: CodemodContext): boolean {
   return findScopes(context.workspace)
-    .flatMap((scope) => scope.arguments.filter((each): each is FunctionNode & ts.Expression => isFunctionNode(each)))
+    .flatMap(workOf)
     .flatMap((callback) => [...reachedFrom(callback, context)].map(rangeOf))
     .some((reached) => isWithin(reached, span) || isWithin(span, reached));
 }
@@ -56,14 +57,23 @@ export function placesOfNotedSends(
   });
 }
 
-function findScopes(workspace: Workspace): readonly ts.CallExpression[] {
+function workOf(scope: ts.Node): readonly FunctionNode[] {
+  const nodes: readonly ts.Node[] = ts.isCallExpression(scope) ? scope.arguments : [scope];
+  return nodes.filter(isFunctionNode);
+}
+
+/** Returns the calls that open a scope, and the methods whose decorator does. */
+function findScopes(workspace: Workspace): readonly ts.Node[] {
   const project = projectOf(workspace);
-  const scopes: ts.CallExpression[] = [];
-  for (const file of new Set(['withOutbox(', 'withInbox('].flatMap((text) => project.filesMentioning(text)))) {
+  const scopes: ts.Node[] = [];
+  for (const file of new Set(
+    ['withOutbox(', '@WithOutbox(', 'withInbox('].flatMap((text) => project.filesMentioning(text)),
+  )) {
     const source = project.source(file);
-    if (source === null || /function with(?:Out|In)box\b/.test(source.text)) continue;
+    if (source === null || /function [wW]ith(?:Out|In)box\b/.test(source.text)) continue;
     walk(source, (node) => {
       if (ts.isCallExpression(node) && /^with(?:Out|In)box$/.test(node.expression.getText())) scopes.push(node);
+      if (findDecoratorOptions(node) !== null) scopes.push(node);
     });
   }
   return scopes;

@@ -36,8 +36,8 @@ interface Outcome {
   readonly rest: readonly UndoFile[];
 }
 
-const SCOPE = /\bwith(?:Out|In)box\(/g;
-const CORE = /\b(?:withOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
+const SCOPE = /\b[wW]ith(?:Out|In)box\(/g;
+const CORE = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
 
 /**
  * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes with

@@ -12,6 +12,7 @@ import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
 import { hasTableCode, missingTableCode } from '../../../../templates/table-code.js';
 import { outboxLanguage } from '../../../../templates/language.js';
+import { findDecoratorOptions } from '../../trace/scope-decorator.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */
 export interface SubscriberCode extends EditedFunction {
@@ -49,6 +50,12 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
     refuse(
       'write-outside-inbox',
       `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not behind the answer in the same transaction. Move it there by hand.`,
+    );
+  const fn = new Code(context).functionAt(subscriber.span);
+  if (fn !== null && findDecoratorOptions(fn) !== null && context.idempotent === null)
+    refuse(
+      'subscriber-shape',
+      `'${name}' (${at}) has '@WithOutbox', and the inbox has to be around that scope. Move the body and that decorator to a method that it calls.`,
     );
   const { root } = context.service;
   if (root !== '.' && !file.startsWith(`${root}/`))

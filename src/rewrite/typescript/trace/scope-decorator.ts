@@ -1,0 +1,19 @@
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf } from '../../../editing/ast.js';
+
+/** Returns the options of the `@WithOutbox` that makes a method's body a scope, or null. */
+export function findDecoratorOptions(node: ts.Node): ts.ObjectLiteralExpression | null {
+  return decoratorsOf(node).flatMap((each) => optionsOf(each) ?? [])[0] ?? null;
+}
+
+/** Returns the decorators of a function other than `@WithOutbox`. */
+export function otherDecoratorsOf(node: ts.Node): readonly ts.Decorator[] {
+  return decoratorsOf(node).filter((each) => optionsOf(each) === null);
+}
+
+function optionsOf({ expression }: ts.Decorator): ts.ObjectLiteralExpression | null {
+  const [options] =
+    ts.isCallExpression(expression) && expression.expression.getText() === 'WithOutbox' ? expression.arguments : [];
+  if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
+  return options.properties.some(({ name }) => name?.getText() === 'stage') ? options : null;
+}
