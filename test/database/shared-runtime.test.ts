@@ -147,3 +147,23 @@ it('refuses a package outside the workspace, and a service that needs other code
     reasons: expect.arrayContaining([expect.objectContaining({ code: 'runtime-differs' })]),
   });
 });
+
+it.each([
+  ['a library that they import', { head: "import '../../../libs/money/src/cents';" }, 'libs/money/src/outbox-runtime'],
+  ['webpack', { webpack: true }, 'libs/outbox-runtime'],
+  ['webpack, and an image of one application', { webpack: true, image: 'COPY apps/bills apps/bills' }, undefined],
+  ['tsc, whose output would move', {}, undefined],
+])('the applications of a Nest monorepo with %s', async (_, { head = '', webpack, image = 'COPY . .' }, runtime) => {
+  const projects = Object.fromEntries(
+    names.map((name) => [name, { type: 'application', root: `apps/${name}`, sourceRoot: `apps/${name}/src` }]),
+  );
+  const root = temporaryProject({
+    'package.json': JSON.stringify({ dependencies: { typeorm: '^0.3', pg: '^8' } }),
+    'nest-cli.json': JSON.stringify({ monorepo: true, compilerOptions: { webpack }, projects }),
+    Dockerfile: image,
+    'libs/money/tsconfig.lib.json': '{}',
+    'libs/money/src/cents.ts': 'export {};',
+    ...Object.fromEntries(names.map((name) => [`apps/${name}/src/main.ts`, head])),
+  });
+  expect((await runOk(root, ['init'])).config.services.map((each) => each.runtime)).toEqual([runtime, runtime]);
+});

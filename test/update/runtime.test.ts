@@ -11,6 +11,7 @@ import { kafka, project, script } from '../codemods/publish-kit.js';
 import { temporaryProject } from '../project.js';
 import { run, runOk } from '../release/command-line.js';
 import { copyProject, editFile, readText, secondRelease as release } from '../release/fixture.js';
+import { compile, linkPackages } from '../release/updated-project.js';
 
 const handlers = { lend: "await tell('loan.made', { id });", renew: "await tell('loan.renewed', { id });" };
 const loans = (files = {}) => project({ ...script(kafka, handlers), ...files }, ['kafkajs']);
@@ -124,6 +125,16 @@ describe('a project of an earlier release', () => {
     for (let step = 0; step < 2; step += 1) await runOk(cwd, ['rewrite', 'ReturnsService.accept', '--undo', '--write']);
     const file = 'src/returns/returns.service.ts';
     expect(readText(cwd, file)).toBe(readText('fixtures/release-0.2.0/originals', file));
+  });
+
+  it('compiles after the move from the first release too, and takes a further rewrite', async () => {
+    const cwd = copyProject();
+    await runOk(cwd, ['update', '--move-runtime', '--overwrite', '--write']);
+    await runOk(cwd, ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish', '--write']);
+    await runOk(cwd, ['migration', 'outbox', '--upgrade', '--write']);
+    linkPackages(cwd);
+    expect(compile(cwd)).toEqual([]);
+    expect(await runOk(cwd, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
   it('is told of an import that the move leaves without its export', async () => {

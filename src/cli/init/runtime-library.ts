@@ -5,7 +5,7 @@ import { projectOf } from '../../editing/project.js';
 import { findTsconfig, readTsconfig } from '../../templates/compiler-settings.js';
 import { globPattern } from '../../templates/glob.js';
 import { outboxLanguage } from '../../templates/language.js';
-import { toObject, toStrings } from '../../workspace/json.js';
+import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { findLibrary, packageOf, readManifest } from '../../workspace/libraries.js';
 import { findManifests, type Manifest } from '../../workspace/manifests.js';
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
@@ -51,10 +51,28 @@ export function findRuntimeLibrary(
 function inCommonFolders(workspace: Workspace, group: Group, all: readonly ServiceConfig[]): RuntimePlace[] {
   if (workspace.read('nx.json') !== null) return [];
   const [first = [], ...others] = group.map((service) => importedLibraries(workspace, service, all));
-  return first
+  const libraries = first
     .filter((root) => others.every((each) => each.includes(root)) && all.every((each) => !isInFolder(root, each.root)))
     .filter((root) => packageOf(workspace, root)?.root === packageOf(workspace, group[0].root)?.root)
     .map((root) => ({ runtime: joinPath(sourceFolder(workspace, root), FOLDER) }));
+  return [...libraries, ...inNewFolder(workspace, group)];
+}
+
+/** A new library is safe where webpack's output has a fixed name, and no image copies an application's folder alone. */
+function inNewFolder(workspace: Workspace, group: Group): RuntimePlace[] {
+  const { monorepo, compilerOptions } = toObject(parseLooseJson(workspace.read('nest-cli.json') ?? ''));
+  const copied = workspace
+    .files()
+    .filter((file) => /dockerfile/i.test(path.posix.basename(file)))
+    .flatMap((file) => workspace.read(file)?.match(/^(?:COPY|ADD) (?!--from).*/gim) ?? []);
+  const isCopiedAlone = group.some(({ root }) => copied.some((line) => line.includes(root.split('/')[0] ?? root)));
+  const hasRootDir = group.some(({ root }) =>
+    [readTsconfig(workspace, joinPath(root, 'tsconfig.app.json')), findTsconfig(workspace, root)].some(
+      (each) => each?.options['rootDir'] !== undefined,
+    ),
+  );
+  const isBundled = monorepo === true && toObject(compilerOptions)['webpack'] === true;
+  return isBundled && !isCopiedAlone && !hasRootDir ? [{ runtime: joinPath('libs', FOLDER) }] : [];
 }
 
 export function filesImportedBy(workspace: Workspace, file: string): string[] {

@@ -6,7 +6,7 @@ import { runtimeKind } from '../../templates/runtime-kind.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { sharesRuntime, withoutRuntime } from '../../workspace/layout.js';
-import { packageOf } from '../../workspace/libraries.js';
+import { packageOf, readManifest } from '../../workspace/libraries.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { applicationRoots } from '../../workspace/services.js';
@@ -47,9 +47,10 @@ export function shareRuntimes(
     const asked = wish !== undefined && group === groups[0] ? planFolder(workspace, group, wish) : null;
     const place = asked?.place ?? findRuntimeLibrary(workspace, group, services);
     if (place === null) {
-      notes.push(
-        `${names} each get a run time of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
-      );
+      if (hasCommonInstall(workspace, group))
+        notes.push(
+          `${names} each get a run time of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
+        );
       continue;
     }
     services = services.map((each) => (group.includes(each) ? withPlace(each, place) : each));
@@ -61,6 +62,15 @@ export function shareRuntimes(
       notes.push("To move the code that they have, run 'outboxify update --move-runtime --write'.");
   }
   return { services, changes, notes };
+}
+
+/** Services that are each installed and built alone have nowhere to share code. */
+function hasCommonInstall(workspace: Workspace, group: Group): boolean {
+  return (
+    workspace.read('pnpm-workspace.yaml') !== null ||
+    readManifest(workspace, '.')['workspaces'] !== undefined ||
+    new Set(group.map(({ root }) => packageOf(workspace, root)?.root)).size === 1
+  );
 }
 
 export function withPlace(

@@ -7,11 +7,13 @@ import { isSource, projectOf } from '../../editing/project.js';
 import { isAsRecorded } from '../../editing/same-code.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../rewrite/engine/undo-records.js';
 import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
+import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
 import { entryFile, planEntry, withRouteSection, type Exported } from '../../templates/entry.js';
 import { hasTemplate } from '../../templates/files.js';
 import { joinExports } from '../../templates/join.js';
 import { specifierInLayout, withoutExtension } from '../../templates/layout.js';
+import { renderRoutesFile } from '../../templates/place.js';
 import { sharersOf } from '../../templates/runtime-kind.js';
 import { hasTableCode, tableExports } from '../../templates/table-code.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
@@ -31,6 +33,7 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
+import { withoutRouteTypes } from './move-routes.js';
 import { planUpdate, type UpdatePlan } from './plan.js';
 
 interface Move {
@@ -73,6 +76,11 @@ export async function planNodeMove(
     ...(await redirectUndoRecords(move, users)),
     ...(await formatNewChanges(workspace, planNewEntry(move))),
   ];
+  const routes = planRoutes(move);
+  if (routes !== null) {
+    prepared.push(...(await formatChanges(workspace, [routes.change])));
+    files.set(keyOf(routes.change.file), routes.template);
+  }
   if (from.runtime !== undefined) for (const file of leaving) files.delete(keyOf(file));
   const extension = path.posix.extname(entryFile(workspace, from));
   const kept =
@@ -196,6 +204,13 @@ async function redirectUndoRecords(move: Move, users: readonly string[]): Promis
       changes.push({ file: record.path, before: workspace.read(record.path), after: recordText(record, files) });
   }
   return changes;
+}
+
+function planRoutes({ workspace, from, to }: Move): { readonly change: Change; readonly template: string } | null {
+  const [{ file = '', content = '' } = {}] = renderRoutesFile(to, codeStyleOf(workspace, from), []);
+  const before = from.runtime === undefined ? workspace.read(file) : null;
+  const after = before === null ? null : withoutRouteTypes(file, before, content);
+  return after === null ? null : { change: { file, before, after }, template: content };
 }
 
 function planNewEntry({ workspace, from, to, leaving, used }: Move): Change[] {
