@@ -61,7 +61,7 @@ new Worker('bills', bill);`);
   writeFileSync(file, current);
   const { asked, code } = await write('inbox', 'bill');
   expect(asked).toEqual(['result']);
-  expect(code).toMatch(/withInbox<[^}]*keep: true[^]*catch[^]* as Promise</);
+  expect(code).toMatch(/withInbox<.*\(\{[^}]*keep: true[^]*catch[^]* as Promise</);
 });
 
 test('a catch that writes and rejects the message stays outside, and callbacks are named by their queues', async () => {
@@ -103,7 +103,7 @@ new Worker('bills', bill);
 export const listen = (name) => new Worker(name, async function mail() {
   ${save}
 });`);
-  expect((await write('inbox', 'bill')).code).toMatch(/keep: true.*record: 'last'[^]*commitSoFar/);
+  expect((await write('inbox', 'bill')).code).toMatch(/keep: true[^}]*record: 'last'[^]*commitSoFar/);
   const partialCommits = ['keep', 'commit-so-far'];
   expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish', partialCommits }]);
   for (const command of ['status', 'relay'])
