@@ -54,6 +54,12 @@ describe('the README', () => {
     for (const block of blocks) expect(withoutTime(stdout)).toContain(block);
   });
 
+  test('shows the real rewrite of a handler', async () => {
+    const { stdout } = await outboxify(['explain', 'TicketService.open', '--cwd', 'fixtures/apps/tickets']);
+    const bare = (text) => text.replace(/^ +/gm, '');
+    expect(bare(stdout)).toContain(bare(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)[0]));
+  });
+
   test('links to every page of the manual', () => {
     expect(manual.filter((file) => !read('README.md').includes(`](${file})`))).toEqual([]);
   });
