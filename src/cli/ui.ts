@@ -1,5 +1,6 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { createStyle, type TextStyle } from '../report/text.js';
+import { getEmbedding } from './embedding.js';
 
 /** Where a command prints. Results go to standard output, all else to standard error. */
 export interface Ui {
@@ -50,14 +51,17 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
     if (hasProgress) stderr.write('\r\x1b[2K');
     hasProgress = false;
   };
+  const { filter = (text) => text } = getEmbedding();
   return {
     print(text) {
       clearProgress();
-      stdout.write(harmless(`${text}\n`));
+      const shown = filter(text, 'result');
+      if (shown !== null) stdout.write(harmless(`${shown}\n`));
     },
     note(text) {
       clearProgress();
-      if (!quiet) stderr.write(harmless(`${text}\n`));
+      const shown = filter(text, 'note');
+      if (!quiet && shown !== null) stderr.write(harmless(`${shown}\n`));
     },
     error(text) {
       clearProgress();

@@ -1,8 +1,8 @@
 import type { Question } from '../core/outcome.js';
 import { printable, type TextStyle } from '../report/text.js';
-import { chooseSaving, runAndSave, type Saving } from './saving.js';
+import { chooseSaving, runAndSave } from './saving.js';
 import { listSome } from './screens.js';
-import type { ProjectView, Proposal, Rewrite, Session } from './session.js';
+import type { ProjectView, Proposal, Rewrite, Saving, Session } from './session.js';
 
 /** Shows one handler or subscriber, asks the rewrite's questions, shows the diff, and offers to keep it. */
 export async function proposeRewrite(session: Session, view: ProjectView, { step, target }: Rewrite): Promise<void> {

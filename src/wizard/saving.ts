@@ -1,8 +1,6 @@
+import type { ToolError } from '../core/errors.js';
 import { commandLine, type Choice } from './question.js';
-import type { Session } from './session.js';
-
-/** What becomes of a command's changes. Each is the name of a flag. */
-export type Saving = 'pr' | 'branch' | 'commit' | 'write';
+import type { Saving, Session } from './session.js';
 
 const CHOICES: Readonly<Record<Saving, (branch: string) => Omit<Choice, 'value'>>> = {
   pr: () => ({ label: 'Open a pull request', about: 'Commits to a new branch, pushes it, and describes the change.' }),
@@ -27,11 +25,7 @@ export async function chooseSaving(
 }
 
 /** Returns a command with the flag for a way of saving in place of `--write`. */
-export async function withSaving(
-  { git }: Session,
-  args: readonly string[],
-  saving: Saving,
-): Promise<readonly string[]> {
+async function withSaving({ git }: Session, args: readonly string[], saving: Saving): Promise<readonly string[]> {
   if (saving === 'write') return args;
   const isDirty = ((await git?.uncommittedFiles()) ?? []).length > 0;
   // On a feature branch, '--pr' alone would commit there.
@@ -54,13 +48,37 @@ export async function runAndSave(
 ): Promise<boolean> {
   const { git, done } = session;
   const start = (await git?.branch()) ?? null;
-  const isDone = await runShown(session, await withSaving(session, args, saving), url);
-  const end = (await git?.branch()) ?? null;
-  const place = saving === 'write' ? 'not committed' : `committed to ${end ?? 'HEAD'}`;
-  if (isDone) done.push(`${title}: ${place}`);
-  if (start !== null && end !== start) {
-    await git?.switchTo(start);
-    session.print(`Back on ${start}.`);
+  try {
+    const isDone = await runShown(session, await withSaving(session, args, saving), url);
+    if (isDone) done.push(`${title}: ${await placeOf(session, saving)}`);
+    return isDone;
+  } finally {
+    if (start !== null && (await git?.branch()) !== start) {
+      await git?.switchTo(start);
+      session.print(`Back on ${start}.`);
+    }
   }
-  return isDone;
+}
+
+/** Says where a change is that has just been saved. */
+export async function placeOf({ git }: Session, saving: Saving): Promise<string> {
+  return saving === 'write' ? 'not committed' : `committed to ${(await git?.branch()) ?? 'HEAD'}`;
+}
+
+/** Explains a failed push or pull request, and returns whether to try again. */
+export async function askToRetry(
+  { asker, print, style, done }: Session,
+  error: ToolError,
+  branch: string,
+): Promise<boolean> {
+  print(`${style.yellow(error.message)}\n${error.hint ?? ''}`);
+  const choices = [
+    { value: 'retry', label: 'Try again', about: 'Fix the cause in another terminal first.' },
+    { value: 'skip', label: 'Go on without it', about: `The commit stays on ${branch}.` },
+  ];
+  // Noted first, so that it is also shown after Ctrl-C.
+  done.push(`${branch} has its commit, but no pull request yet`);
+  if ((await asker.choose({ message: 'No pull request was opened.', choices })) !== 'retry') return false;
+  done.pop();
+  return true;
 }

@@ -14,6 +14,8 @@ export interface Session {
   read(): Promise<ProjectView>;
   /** Runs a command line, without the program's name. Returns whether it succeeded; it prints its own errors. */
   run(args: readonly string[]): Promise<boolean>;
+  /** Runs several commands as one change, and prints a summary of it. Returns the titles of the tasks that are kept. */
+  runSetUp(request: SetUpRequest): Promise<readonly string[]>;
   /** Flags that every command gets, such as `--cwd`. */
   readonly flags: readonly string[];
   /** Null outside a git repository. */
@@ -28,13 +30,20 @@ export interface Repository {
   /** Only those among these files and folders, if any are given. */
   uncommittedFiles(among?: readonly string[]): Promise<readonly string[]>;
   switchTo(branch: string): Promise<void>;
-  hasBranch(name: string): Promise<boolean>;
-  /** Pushes the set-up's commits and opens their pull request. Prints the result, or why it failed. */
-  proposeSetUp(request: {
-    readonly head: string;
-    readonly base: string | null;
-    readonly changes: readonly string[];
-  }): Promise<void>;
+  /** Returns the unmerged branch with a set-up; of a stack of them, the top one. */
+  pendingSetUp(): Promise<string | null>;
+}
+
+/** What becomes of a command's changes. Each is the name of a flag. */
+export type Saving = 'pr' | 'branch' | 'commit' | 'write';
+
+export interface SetUpRequest {
+  /** Null if only files of the whole project are missing. */
+  readonly service: string | null;
+  readonly tasks: readonly { readonly title: string; readonly args: readonly string[] }[];
+  readonly saving: Saving;
+  /** Words for the name of a new branch. */
+  readonly branch: string;
 }
 
 export interface ProjectView {

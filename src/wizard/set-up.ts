@@ -1,11 +1,13 @@
 import type { Step, StepId } from '../plan/next.js';
-import { chooseSaving, runShown, withSaving, type Saving } from './saving.js';
+import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
 
 /** The baseline comes last, so that it is taken of the code as the set-up leaves it. */
 const SET_UP: readonly StepId[] = ['init', 'outbox-table', 'inbox-table', 'baseline'];
 
 interface Task {
+  /** Missing for a task of the whole project. */
+  readonly service?: string;
   readonly title: string;
   readonly args: readonly string[];
 }
@@ -16,43 +18,59 @@ export function isSetUp({ id }: Step): boolean {
 
 function tasksOf({ steps }: ProjectView): readonly Task[] {
   return SET_UP.flatMap((id) => steps.filter((step) => step.id === id)).flatMap(({ title, targets }) =>
-    targets.map(({ name, args }) => ({ title: name === '' ? title : `${title} (${name})`, args })),
+    targets.map(({ name, args }) =>
+      name === '' ? { title, args } : { service: name, title: `${title} (${name})`, args },
+    ),
   );
 }
 
-const BRANCH = 'outboxify/set-up';
-
-/** Runs the one-time set-up: configuration, tables, baseline and CI job, each as a commit of its own. */
+/** Runs the one-time set-up, as one commit for each service. */
 export async function setUp(session: Session, view: ProjectView): Promise<void> {
-  const { print, git, done } = session;
-  const start = (await git?.branch()) ?? null;
-  const hasBranch = (await git?.hasBranch(BRANCH)) === true;
-  if (hasBranch && start !== BRANCH && (await resumeOnBranch(session))) return;
-  const tasks = [...tasksOf(view), ...(await ciTask(session, view))];
-  print(['The set-up changes no handler and no database:', ...tasks.map(({ title }) => `  - ${title}`)].join('\n'));
-  const offered: readonly Saving[] = hasBranch ? ['commit', 'write'] : ['commit', 'pr', 'branch', 'write'];
-  const saving = await chooseSaving(session, { message: 'Set it up?', offered });
+  const { print, style, git, done, flags } = session;
+  const pending = (await git?.pendingSetUp()) ?? null;
+  if (pending !== null && (await resumeOnBranch(session, pending))) return;
+  const all = [...tasksOf(view), ...(await ciTask(session, view))];
+  print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
+  const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
-  const finished: string[] = [];
-  for (const { title, args } of tasks) {
-    // The first commit opens the branch. It stays checked out, so that the handlers' branches start from it.
-    const opensBranch = (saving === 'branch' || saving === 'pr') && (await git?.branch()) === start;
-    const flags = await withSaving(session, await withDatabase(session, args), saving === 'write' ? saving : 'commit');
-    if (!(await runShown(session, opensBranch ? [...flags, '--branch', BRANCH] : flags))) continue;
-    finished.push(title);
-    done.push(`${title}: ${saving === 'write' ? 'not committed' : `committed to ${(await git?.branch()) ?? 'HEAD'}`}`);
+  const complete: Task[] = [];
+  for (const task of all) complete.push({ ...task, args: [...(await withDatabase(session, task.args)), ...flags] });
+  const groups = byService(complete);
+  // Services share the configuration and perhaps the run time, so each branch stays checked out and the next starts from it.
+  for (const { service, tasks } of groups) {
+    const title = `Set-up of ${service ?? 'the project'}`;
+    print(`\n${style.bold(title)}`);
+    const branch = groups.length === 1 ? 'set-up' : `set-up-${service ?? ''}`;
+    const kept = await session.runSetUp({ service, tasks, saving, branch });
+    const failed = tasks.filter((task) => !kept.includes(task.title));
+    const except = failed.length === 0 ? '' : `. Failed: ${failed.map((task) => task.title).join('; ')}`;
+    if (kept.length > 0) done.push(`${title}: ${await placeOf(session, saving)}${except}`);
+    if (failed.some(isInit)) return;
   }
-  if (saving === 'pr' && finished.length > 0) await git?.proposeSetUp({ head: BRANCH, base: start, changes: finished });
 }
 
-async function resumeOnBranch({ asker, git, done }: Session): Promise<boolean> {
+function isInit({ args }: Task): boolean {
+  return args[0] === 'init';
+}
+
+/** The configuration goes with the first service, and the baseline and the CI job with the last. */
+function byService(
+  tasks: readonly Task[],
+): readonly { readonly service: string | null; readonly tasks: readonly Task[] }[] {
+  const services = [...new Set(tasks.flatMap(({ service }) => service ?? []))];
+  if (services.length === 0) return [{ service: null, tasks }];
+  const ownerOf = (task: Task): string | undefined => task.service ?? services.at(isInit(task) ? 0 : -1);
+  return services.map((service) => ({ service, tasks: tasks.filter((task) => ownerOf(task) === service) }));
+}
+
+async function resumeOnBranch({ asker, git, done }: Session, branch: string): Promise<boolean> {
   const choices = [
-    { value: 'switch', label: `Switch to ${BRANCH}`, about: "The handlers' branches then start from it." },
+    { value: 'switch', label: `Switch to ${branch}`, about: "The handlers' branches then start from it." },
     { value: 'again', label: 'Set up this branch separately' },
   ];
-  if ((await asker.choose({ message: `A set-up is already on ${BRANCH}.`, choices })) !== 'switch') return false;
-  await git?.switchTo(BRANCH);
-  done.push(`Switched to ${BRANCH}`);
+  if ((await asker.choose({ message: `A set-up is already on ${branch}.`, choices })) !== 'switch') return false;
+  await git?.switchTo(branch);
+  done.push(`Switched to ${branch}`);
   return true;
 }
 

@@ -86,7 +86,7 @@ export async function openPullRequest(
       const existing = existingIn(stderrOf(error), remoteUrl);
       if (existing !== null) return { url: existing, isNew: false };
       const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-      if (!isMissing) failure ??= toolError(tool, error, request.head, compareLink(remoteUrl, request));
+      if (!isMissing) failure ??= toolError(tool, error, request, compareLink(remoteUrl, request));
     }
   }
   if (failure !== null) throw failure;
@@ -146,11 +146,15 @@ function stderrOf(error: unknown): string {
   return error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
 }
 
-function toolError(tool: string, error: unknown, head: string, link: string | null): ToolError {
+function toolError(tool: string, error: unknown, { head, base }: PullRequest, link: string | null): ToolError {
   const said = stderrOf(error);
+  const cause = /\bauth|\b401\b|credentials|\btoken\b/i.test(said)
+    ? `'${tool}' may not be logged in to this host: run '${tool} auth login'. `
+    : '';
+  const against = base === null ? '' : ` against '${base}'`;
   return new ToolError(`'${tool}' could not open the pull request: ${said.split('\n').slice(0, 3).join(' ')}`, {
     code: `${tool}-failed`,
-    hint: `The commit is made and '${head}' is pushed. The commit message is the description. Open the pull request ${link === null ? 'by hand.' : `at ${link}`}`,
+    hint: `${cause}The commit is made and '${head}' is pushed. The commit message is the description. Open the pull request${against} ${link === null ? 'by hand.' : `at ${link}`}`,
     cause: error,
   });
 }

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { pullRequestBody } from '../../src/cli/git/description.js';
 import type { Row } from '../../src/cli/rewrite/all-table.js';
@@ -22,11 +23,14 @@ const place = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
 const placeBranch = 'outboxify/dual-publish-order-service-place';
 const payBranch = 'outboxify/dual-publish-order-service-pay';
 
+const validate = new Ajv2020().compile(JSON.parse(readFileSync('schemas/all.schema.json', 'utf8')));
+
 function open(cwd = temporaryProject(twoHandlers)) {
   const repository = createRepository(cwd);
   const run = (...args: string[]) => outboxify(args, { cwd, env: repository.env });
   const all = async (...args: string[]): Promise<Row[]> => {
     const { stdout } = await run(...args, '--all', '--format', 'json');
+    expect(validate(JSON.parse(stdout)) || [validate.errors, stdout]).toBe(true);
     return (JSON.parse(stdout) as { results?: Row[] }).results ?? expect.unreachable(stdout);
   };
   const hook = (script: string): void =>
@@ -181,6 +185,33 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect((await all('rewrite', '--pr')).map(({ status }) => status)).toEqual(['in-flight', 'in-flight']);
     expect([git('for-each-ref'), calls().length, git('branch', '--show-current')]).toEqual([refs, 2, 'main']);
   });
+
+  test('outbox-only branches that share a client leave none unused, and a squashed one is not built on', async () => {
+    const names = ['first', 'second', 'third'];
+    const file = 'src/order.service.ts';
+    const source = orderProject[file].replace(
+      / {2}async place[^]*/,
+      (rest) => `${names.map((name) => rest.split('\n\n')[0].replaceAll('place', name)).join('\n\n')}\n}\n`,
+    );
+    const { run, git } = open(temporaryProject({ ...orderProject, [file]: source }));
+    await run('migration', 'outbox', '--commit');
+    for (const name of names) await run('rewrite', name, '--to', 'dual-publish', '--form', 'explicit', '--commit');
+    const branchOff = async (name: string) => {
+      const { stderr, code } = await run('rewrite', name, '--to', 'outbox-only', '--force', 'test', '--branch', name);
+      git('switch', 'main');
+      return [code, /Stacked on '(\w+)'/.exec(stderr)?.[1]];
+    };
+    for (const [at, name] of names.entries()) expect(await branchOff(name)).toEqual([0, names[at - 1]]);
+    git('switch', '--detach');
+    for (const name of names) git('merge', name);
+    expect(git('show', `HEAD:${file}`)).not.toContain('ClientProxy');
+
+    git('switch', 'main');
+    git('merge', '--squash', 'second');
+    git('commit', '--message=squashed');
+    git('branch', '-D', 'third');
+    expect(await branchOff('third')).toEqual([0, undefined]);
+  }, 180_000);
 
   test('a rewrite is stacked on the branch that adds its table', async () => {
     const { run, git, calls } = open();

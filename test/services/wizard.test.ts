@@ -7,6 +7,10 @@ import { outboxify } from '../cli/in-process.js';
 import { orderProject, safeProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
+import { createDatabase } from '../drivers/server.js';
+import { service } from './service.js';
+
+const postgres = await service('postgres');
 
 if (!hasTerminal && process.env['CI'] === 'true') throw new Error("the wizard's tests need 'script' of util-linux");
 if (!hasTerminal) console.warn("\nSKIPPED: the wizard on a terminal; these tests need 'script' of util-linux.\n");
@@ -108,6 +112,116 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(opened.map((call) => valueOf(call, '--base'))).toEqual(['main', 'outboxify/set-up']);
     expect(git('rev-list', '--count', 'main')).toBe('1');
   }, 180_000);
+
+  test('opens one pull request of one commit for each service, also after a failed gh', async () => {
+    const files = ['billing', 'orders'].flatMap((name) =>
+      Object.entries(orderProject).map(([file, text]) => [`${name}/${file}`, text.replace('"orders"', `"${name}"`)]),
+    );
+    const root = temporaryProject({ ...Object.fromEntries(files), '.gitlab-ci.yml': '' });
+    const { git, bin, env, calls } = createRepository(root);
+    const working = read(bin, 'gh');
+    for (const tool of ['gh', 'glab']) writeFileSync(path.join(bin, tool), '#!/bin/sh\necho HTTP 401 >&2\nexit 1\n');
+    const terminal = onTerminal([], root, env);
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Set it up?', 'Open a pull request');
+    await terminal.until("run 'gh auth login'");
+    await terminal.choose('No pull request was opened.', 'Go on');
+    await terminal.until("run 'gh auth login'");
+    writeFileSync(path.join(bin, 'gh'), working);
+    await terminal.choose('No pull request was opened.', 'Try again');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(terminal.shown().match(/\S+(?= has its commit, but no pull)/g)).toEqual(['outboxify/set-up-billing']);
+    expect(terminal.shown()).not.toMatch(/Next: |runtime\/\w/);
+    expect([git('log', '--format=%s', 'main..'), git('status', '--porcelain')]).toEqual([
+      'outbox: set up orders\noutbox: set up billing',
+      '',
+    ]);
+    expect(valueOf(calls().at(-1), '--base')).toBe('outboxify/set-up-billing');
+    const [own, generated] = valueOf(calls().at(-1), '--body').split('## Generated');
+    const changed = git('diff', '--name-only', 'HEAD~').split('\n');
+    expect(changed.filter((file) => own.includes(`\`${file}\``))).toEqual(
+      changed.filter((file) => !/\/runtime\/|\.generated|baseline/.test(file)),
+    );
+    expect(generated).toMatch(/orders\/src\/outbox\/runtime\/[^]*migration:run[^]*\.gitlab-ci\.yml/);
+  }, 180_000);
+
+  test('leaves no set-up behind if its commit would hold an uncommitted edit', async () => {
+    const root = committed(
+      temporaryProject({ ...orderProject, '.gitlab-ci.yml': '', '.prettierrc': '{}', '.prettierignore': '' }),
+    );
+    writeFileSync(path.join(root, '.prettierignore'), 'mine\n');
+    const terminal = onTerminal([], root);
+    await terminal.choose('Continue with uncommitted changes?', 'Continue');
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Set it up?', 'Commit to main');
+    await terminal.until('changes files that have uncommitted changes');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect([git(root, 'status', '--porcelain'), read(root, '.prettierignore')]).toEqual([
+      'M .prettierignore',
+      'mine\n',
+    ]);
+  }, 180_000);
+
+  test.skipIf(!postgres.available)(
+    'leads through cut-over, relay and health to outbox-only',
+    async () => {
+      const app = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";
+      const root = await prepared({ ...orderProject, 'src/app.module.ts': app }, [
+        'rewrite',
+        'OrderService.place',
+        '--to',
+        'dual-publish',
+        '--write',
+      ]);
+      const database = await createDatabase('postgresql', postgres.url);
+      const store = (at) =>
+        database.query(`INSERT INTO outbox (id, type, aggregate_type, aggregate_id, payload, headers, occurred_at)
+        VALUES (gen_random_uuid(), 'order.placed', 'order', '1', '{}', '{}', ${at})`);
+      try {
+        await store("now() - interval '1 hour'");
+        const terminal = onTerminal([], root, { DATABASE_URL: database.url });
+        await terminal.choose('What next?', 'Cut over');
+        await terminal.choose('Is every inbox live in production?', 'Yes');
+        await terminal.choose('Cut over?', 'Commit to main');
+        await terminal.choose('What should become of the 1 row', 'Close them');
+        await terminal.choose('What next?', 'Generate the relay');
+        expect(await database.query('SELECT id FROM outbox WHERE sent_at IS NULL')).toEqual([]);
+        await terminal.choose('Generate the relay?', 'Commit to main');
+        await terminal.choose('What next?', "Record the relay's health");
+        await terminal.choose("Record the relay's health?", 'Commit to main');
+        await terminal.choose('What next?', "Record the relay's health");
+        expect(terminal.shown()).not.toContain('Rewrite to outbox-only');
+        // What a deployed relay leaves behind.
+        await store('now()');
+        await database.query('UPDATE outbox SET sent_at = now(), attempts = 1 WHERE sent_at IS NULL');
+        await terminal.choose("Record the relay's health?", 'Commit to main');
+        await terminal.choose('What next?', 'Rewrite to outbox-only');
+        await terminal.choose('Keep this change?', 'Commit to main');
+        expect(await terminal.done).toBe(0);
+        expect(terminal.shown()).not.toContain('Next: ');
+        expect([git(root, 'status', '--porcelain'), read(root, SERVICE).includes("emit('order.placed'")]).toEqual([
+          '',
+          false,
+        ]);
+      } finally {
+        await database.drop();
+      }
+    },
+    180_000,
+  );
+
+  test('offers a handler without a question first', async () => {
+    const source = asking[SERVICE].replace(
+      'announce(): Promise<void> {',
+      'ship(order: Order) {\n await this.orders.save(order);',
+    );
+    const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source }));
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(terminal.shown()).toContain('❯ Rewrite to dual-publish: OrderService.ship');
+  });
 
   test('sets up a Symfony project and commits its first handler', async () => {
     const root = temporaryProject({});
@@ -212,7 +326,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
     expect(read(root, 'src/outbox/store.ts')).toBe('// mine\n');
-    expect(terminal.shown()).not.toContain('Add the outbox table (orders): not committed');
+    expect(terminal.shown()).toContain('not committed. Failed: Add the outbox table (orders)');
   });
 
   const fresh = () => committed(temporaryProject(orderProject));

@@ -16,6 +16,8 @@ export interface Description {
   readonly subject: string;
   /** Words for the automatic branch name. */
   readonly branch: string;
+  /** What is left to do by hand, for a description that sums up several commands. */
+  readonly toDo?: readonly string[];
   sections(quote: Quote): readonly Section[];
 }
 

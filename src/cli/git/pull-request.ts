@@ -5,6 +5,7 @@ import { compareLink, findPullRequest, openPullRequest } from '../../workspace/f
 import { git, push, pushRemote, remoteUrls } from '../../workspace/git.js';
 import { findGitHubTarget } from '../../workspace/github-target.js';
 import { oneLine, pullRequestBody, type Description } from './description.js';
+import { getEmbedding } from '../embedding.js';
 
 export interface Branches {
   readonly head: string;
@@ -12,17 +13,26 @@ export interface Branches {
   readonly base: string | null;
   /** Whether `base` is a branch of outboxify that the change builds on. */
   readonly isStacked: boolean;
-  /** How many commits `head` adds to `base`; 1 if missing. */
-  readonly commits?: number;
+}
+
+interface Published {
+  readonly notes: readonly string[];
+  readonly url?: string;
 }
 
 /** Pushes the branch and opens its pull request, or says how to. */
-export async function publishBranch(
-  cwd: string,
-  branches: Branches,
-  description: Description,
-): Promise<{ readonly notes: readonly string[]; readonly url?: string }> {
-  const { head, base: start, commits = 1 } = branches;
+export async function publishBranch(cwd: string, branches: Branches, description: Description): Promise<Published> {
+  const { shouldRetry } = getEmbedding();
+  try {
+    return await pushAndOpen(cwd, branches, description);
+  } catch (error) {
+    if (shouldRetry === undefined || !(error instanceof ToolError)) throw error;
+    return (await shouldRetry(error, branches.head)) ? publishBranch(cwd, branches, description) : { notes: [] };
+  }
+}
+
+async function pushAndOpen(cwd: string, branches: Branches, description: Description): Promise<Published> {
+  const { head, base: start } = branches;
   const remote = await pushRemote(cwd);
   if (remote === null)
     return {
@@ -40,7 +50,7 @@ export async function publishBranch(
   const base = isStacked || tip !== null ? start : null;
   // The count fails if the remote's commit has not been fetched.
   const ahead = tip === null ? null : await git(cwd, ['rev-list', '--count', `${tip}..HEAD`]).catch(() => null);
-  if (ahead !== null && ahead !== String(commits))
+  if (ahead !== null && ahead !== '1')
     notes.push(`The pull request also shows the commits of '${base ?? ''}' that you have not pushed yet.`);
   const wasPushed = (await remoteTip(cwd, head)) !== null;
   await pushBranch(cwd, remote, head);

@@ -16,6 +16,7 @@ import { assertCanCommit } from './checks.js';
 import { commitMessage, type Description } from './description.js';
 import { wantsCommit } from './flags.js';
 import { publishBranch } from './pull-request.js';
+import { getEmbedding } from '../embedding.js';
 
 export interface SaveOptions extends GitOptions {
   readonly write?: boolean;
@@ -57,8 +58,11 @@ export async function applyChanges(
   changes: readonly Change[],
   description: Description,
 ): Promise<Saved> {
-  if (!wantsCommit(options))
-    return { outcome: (options.write === true ? diskSink : dryRunSink)(cwd).apply(changes), notes: [] };
+  if (!wantsCommit(options)) {
+    const outcome = (options.write === true ? diskSink : dryRunSink)(cwd).apply(changes);
+    if (outcome.outcome === 'written') getEmbedding().onWrite?.(changes, description);
+    return { outcome, notes: [] };
+  }
   const preview = dryRunSink(cwd).apply(changes);
   const files = preview.files.map(({ path }) => path);
   if (files.length === 0) return { outcome: preview, notes: ['Nothing changed, so nothing was committed.'] };

@@ -9,9 +9,13 @@ function summary(subject: string, branch: string, lines: (quote: Quote) => reado
 }
 
 export function initSummary(file: string): Description {
-  return summary('outbox: add the outboxify configuration', 'init', (quote) => [
+  const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
     `${quote(file)} lists the detected services. The application does not read it.`,
   ]);
+  return {
+    ...description,
+    toDo: [`Check the services, databases and folders in ${file}: they were detected, and may be guesses.`],
+  };
 }
 
 export function planSummary(file: string): Description {
@@ -27,11 +31,15 @@ export function baselineSummary(accepted: string): Description {
 }
 
 export function ciSummary(file: string, provider: string): Description {
-  return summary('outbox: run outboxify check in CI', 'ci', (quote) => [
+  const description = summary('outbox: run outboxify check in CI', 'ci', (quote) => [
     `${quote(file)} runs ${quote('outboxify check')}.`,
     ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
     'Merge the baseline first: the job uses the one on the target branch.',
   ]);
+  return {
+    ...description,
+    toDo: provider === 'gitlab' ? [`Add to .gitlab-ci.yml: include: [{ local: ${file} }]`] : [],
+  };
 }
 
 export function updateSummary(): Description {
@@ -43,14 +51,24 @@ export function updateSummary(): Description {
 export function migrationSummary(
   table: string,
   service: string,
-  { isNew, notes = [] }: { readonly isNew: boolean; readonly notes?: readonly string[] },
+  {
+    isNew,
+    notes = [],
+    command,
+  }: { readonly isNew: boolean; readonly command?: string; readonly notes?: readonly string[] },
 ): Description {
   const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
-  return summary(subject, `${table}-table-${service}`, (quote) => [
+  const description = summary(subject, `${table}-table-${service}`, (quote) => [
     `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
     'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
     ...notes,
   ]);
+  return { ...description, toDo: command === undefined ? [] : [`Before you deploy a rewrite: ${command}`] };
+}
+
+/** Of the wizard's set-up. Without a service, that is only of files of the whole project. */
+export function setUpSubject(service: string | null): string {
+  return `outbox: set up ${service ?? 'outboxify'}`;
 }
 
 export function relaySummary(service: string, kind: 'relay' | 'connector', force: string | undefined): Description {

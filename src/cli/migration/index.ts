@@ -131,6 +131,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             ]),
             migrationSummary(options.table, service.name, {
               isNew: !plan.isThere,
+              command: plan.command,
               notes: compiler.followUps.map(({ message }) => message),
             }),
           )),

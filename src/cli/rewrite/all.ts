@@ -1,8 +1,7 @@
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { CancelledError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { isPushed, openBranches, rememberCheckout, type OpenBranch } from '../../workspace/branches.js';
-import { isRepository } from '../../workspace/git.js';
+import { isPushed, rememberCheckout } from '../../workspace/branches.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
@@ -13,6 +12,7 @@ import { printRows, toRow, type Row } from './all-table.js';
 import { draftOf } from './draft.js';
 import type { Job } from './job.js';
 import { branchInFlight, branchOff, saveDraft, tableBranches, withInterrupt } from './stack.js';
+import { findPendingBranches, type PendingBranch } from '../git/pending.js';
 
 /** Throws unless the command names one handler or subscriber, or has `--all` and only flags that fit it. */
 export function assertSelection(options: ChangeOptions, name: string | undefined, flagsForOne: object): void {
@@ -45,7 +45,7 @@ export async function runAll(
   const jobs = (await findJobs(service?.name ?? null)).filter(
     (job) => service === null || job.service === service.name,
   );
-  const open = (await isRepository(cwd)) ? await openBranches(cwd) : [];
+  const open = await findPendingBranches(cwd);
   const rows: Row[] = [];
   const count = (...statuses: readonly Row['status'][]): number =>
     rows.filter(({ status }) => statuses.includes(status)).length;
@@ -78,7 +78,7 @@ export async function runAll(
 interface Run {
   readonly context: CommandContext;
   readonly options: ChangeOptions;
-  readonly open: readonly OpenBranch[];
+  readonly open: readonly PendingBranch[];
   readonly signal: AbortSignal;
 }
 

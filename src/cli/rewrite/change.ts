@@ -3,8 +3,8 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo.js';
-import { openBranches, rememberCheckout } from '../../workspace/branches.js';
-import { isRepository } from '../../workspace/git.js';
+import { rememberCheckout } from '../../workspace/branches.js';
+import { currentBranch, isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
 import { applyChanges, startsBranch } from '../git/save.js';
@@ -15,23 +15,26 @@ import { questionLines } from './answers.js';
 import { draftOf, typeNotes } from './draft.js';
 import type { Job } from './job.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
+import { findPendingBranches } from '../git/pending.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
 export async function runJob(context: CommandContext, options: ChangeOptions, job: Job): Promise<ExitCode> {
   const { cwd } = context;
   if (!wantsCommit(options) || !(await isRepository(cwd)) || !(await startsBranch(cwd, options)))
     return report(context, options, await saveDraft(cwd, options, await draftOf(context, options, job)));
-  const inFlight = typeof options.branch === 'string' ? undefined : branchInFlight(await openBranches(cwd), job);
+  const inFlight = typeof options.branch === 'string' ? undefined : branchInFlight(await findPendingBranches(cwd), job);
   if (inFlight !== undefined)
     throw new ToolError(`The branch '${inFlight.name}' already has this change and is not merged yet.`, {
       code: 'branch-in-flight',
       hint: `Look at it with 'git switch ${shellWord(inFlight.name)}'. To start again, delete it here and on the remote, or give a name with '--branch <name>'.`,
     });
-  const goBack = await rememberCheckout(cwd);
-  const delivered = await withInterrupt((signal) => branchOff(context, options, job, signal));
-  // Otherwise the next pull request would be built on this one.
-  if (options.branch === undefined) await goBack();
-  return report(context, options, delivered);
+  const [goBack, start] = [await rememberCheckout(cwd), await currentBranch(cwd)];
+  try {
+    return report(context, options, await withInterrupt((signal) => branchOff(context, options, job, signal)));
+  } finally {
+    // Otherwise the next pull request would be built on this one, also after a failed push or `gh`.
+    if (options.branch === undefined && (await currentBranch(cwd)) !== start) await goBack();
+  }
 }
 
 /** The name on the command line. `--branch` takes the word after it, which is the name if no other is given. */

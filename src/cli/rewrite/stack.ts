@@ -5,19 +5,21 @@ import {
   branchPrefix,
   conflictsWith,
   contains,
-  openBranches,
   rememberCheckout,
   type OpenBranch,
 } from '../../workspace/branches.js';
-import { currentBranch, git } from '../../workspace/git.js';
+import { currentBranch, fileAt, git } from '../../workspace/git.js';
 import { analyseProject } from '../analyse.js';
 import { openContext, type CommandContext } from '../context.js';
 import type { Quote } from '../git/description.js';
 import { applyChanges, assertCanSave, type Saved } from '../git/save.js';
-import { migrationSummary } from '../git/summaries.js';
+import { migrationSummary, setUpSubject } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
 import { branchWords, draftOf, type Draft } from './draft.js';
 import type { Job } from './job.js';
+import { shareDeclaration } from '../../editing/shared-declarations.js';
+import { undoPath } from '../../rewrite/engine/undo-records.js';
+import { findPendingBranches, type PendingBranch } from '../git/pending.js';
 
 export interface Delivered extends Saved {
   /** The branch that the new one is built on, if that is not where the command started. */
@@ -29,10 +31,17 @@ interface Dependency {
   readonly branch: OpenBranch;
   /** The files that conflict; empty if the rewrite needs the branch's table. */
   readonly files: readonly string[];
+  /** The files would merge, but might not compile. */
+  readonly sharesDeclaration?: boolean;
 }
 
 /** The unmerged branch that already holds this rewrite. */
-export function branchInFlight(open: readonly OpenBranch[], job: Job): OpenBranch | undefined {
+export function branchInFlight(open: readonly PendingBranch[], job: Job): PendingBranch | undefined {
+  const [lowest] = open
+    .filter(({ rewrites }) => rewrites.some(({ record }) => record === undoPath(job.about)))
+    .sort((a, b) => a.rewrites.length - b.rewrites.length);
+  if (lowest !== undefined) return lowest;
+  // git may ignore the undo records.
   const own = branchNameFor(branchWords(job));
   const mayBeOwn = (name: string): boolean => !name.startsWith(branchPrefix) || name.startsWith(`${own}-`);
   return open.find(({ name, subject }) => name === own || (subject === job.subject && mayBeOwn(name)));
@@ -105,7 +114,7 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
   const why = (quote: Quote): string =>
     dependency.files.length === 0
       ? 'it adds the table'
-      : `both change the same lines of ${dependency.files.map(quote).join(', ')}`;
+      : `both change ${dependency.sharesDeclaration === true ? 'the uses of one import or member' : 'the same lines'} of ${dependency.files.map(quote).join(', ')}`;
   const said = (quote: Quote): string => `Stacked on ${quote(name)}, because ${why(quote)}. Merge that branch first.`;
   const final = withConflicts(options, withMergeNote(draft, said), others);
   return { ...(await saveDraft(cwd, { ...options, stackedOn: name }, final)), stackedOn: name };
@@ -113,18 +122,37 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
 
 /** The branches that a draft has to follow. One that contains the others comes first. */
 async function dependenciesOf(cwd: string, job: Job, { refusal, changes }: Draft): Promise<readonly Dependency[]> {
-  const all = await openBranches(cwd);
+  const all = await findPendingBranches(cwd);
   const own = branchInFlight(all, job);
   const open = all.filter((branch) => branch !== own);
   if (refusal !== null) return tableBranches(open, job, refusal).map((branch) => ({ branch, files: [] }));
   const found: Dependency[] = [];
   for (const branch of open) {
-    const files = await conflictsWith(cwd, branch.ref, changes);
+    const conflicts = await conflictsWith(cwd, branch.ref, changes);
+    const removesCode = [job.about, ...branch.rewrites].some(({ stage }) => stage === 'outbox-only');
+    const sharesDeclaration = conflicts.length === 0 && removesCode;
+    const files = sharesDeclaration ? await filesWithSharedDeclaration(cwd, branch.ref, changes) : conflicts;
     if (files.length === 0) continue;
     const isOnTop = found[0] !== undefined && (await contains(cwd, branch.ref, found[0].branch.ref));
-    found.splice(isOnTop ? 0 : found.length, 0, { branch, files });
+    found.splice(isOnTop ? 0 : found.length, 0, { branch, files, sharesDeclaration });
   }
   return found;
+}
+
+async function filesWithSharedDeclaration(
+  cwd: string,
+  ref: string,
+  changes: Draft['changes'],
+): Promise<readonly string[]> {
+  const base = await git(cwd, ['merge-base', 'HEAD', ref]).catch(() => null);
+  const files: string[] = [];
+  for (const { file, before, after } of changes) {
+    if (base === null || before === null || after === null || !/\.[cm]?[jt]sx?$/.test(file)) continue;
+    const [original, theirs] = await Promise.all([fileAt(cwd, base, file), fileAt(cwd, ref, file)]);
+    if (original === null || theirs === null || theirs === original || theirs === before) continue;
+    if (shareDeclaration(file, { before, after }, { before: original, after: theirs })) files.push(file);
+  }
+  return files;
 }
 
 /** The branches that add the table for lack of which the rewrite was refused. */
@@ -137,7 +165,10 @@ export function tableBranches(
     .filter((table) => reasons.some(({ code }) => code === `no-${table}`))
     .map((table) => migrationSummary(table, job.service, { isNew: true }));
   return open.filter((each) =>
-    migrations.some(({ subject, branch }) => each.subject === subject || each.name === branchNameFor(branch)),
+    migrations.some(
+      ({ subject, branch }) =>
+        [subject, setUpSubject(job.service)].includes(each.subject) || each.name === branchNameFor(branch),
+    ),
   );
 }
 

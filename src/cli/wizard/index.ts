@@ -10,6 +10,8 @@ import type { WizardOptions } from '../options.js';
 import { readProgress } from '../progress.js';
 import type { Ui } from '../ui.js';
 import { sharingWorkspaces } from '../same-state.js';
+import { askToRetry } from '../../wizard/saving.js';
+import { withEmbedding } from '../embedding.js';
 
 /** `outboxify` alone: leads through the migration on a terminal. Elsewhere it says what is next, and asks nothing. */
 export async function runWizard(options: WizardOptions): Promise<ExitCode> {
@@ -24,12 +26,12 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     sayNext(options, { out, steps, flags });
     return exitCode.ok;
   }
-  const [{ terminalAsker }, { openRepository }, { readView }, { runCommandLine }, { keepingAnalyses }] =
+  const [{ terminalAsker }, { openRepository }, { readView }, { runCommand, runSetUp }, { keepingAnalyses }] =
     await Promise.all([
       import('../../wizard/ask.js'),
       import('./repository.js'),
       import('./view.js'),
-      import('../main.js'),
+      import('./commands.js'),
       import('../../analysis/recent.js'),
     ]);
   const session: Session = {
@@ -38,12 +40,15 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     print: out.print,
     // Opened anew each time: the command before may have changed the files.
     read: async () => readView(await openContext(options)),
-    run: async (args) => (await runCommandLine(['node', 'outboxify', ...args])) === exitCode.ok,
+    run: runCommand,
+    runSetUp: (request) => runSetUp(() => openContext(options), request),
     flags,
     git: await openRepository(context),
     done: [],
   };
-  await sharingWorkspaces(() => keepingAnalyses(() => runSession(session)));
+  await withEmbedding({ shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>
+    sharingWorkspaces(() => keepingAnalyses(() => runSession(session))),
+  );
   return exitCode.ok;
 }
 

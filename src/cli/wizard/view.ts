@@ -19,7 +19,8 @@ import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
 import { withMigrationFlags } from '../rewrite/missing-table.js';
-import { findPendingRewrites, type PendingRewrite } from './repository.js';
+import { findPendingBranches, type PendingRewrite } from '../git/pending.js';
+import { previewsOf } from '../previews.js';
 import { progressPrinter } from '../progress-line.js';
 import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
 
@@ -30,8 +31,16 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
   const { analysis, facts } = project;
   out.progress('Looking for the next steps…');
   const progress = await readProgress(context, project);
-  const pending = await findPendingRewrites(workspace);
-  const steps = nextSteps(progress).flatMap((step) => withoutPending(step, facts, pending));
+  const branches = (await findPendingBranches(context.cwd)).filter(({ rewrites }) => rewrites.length > 0);
+  const pending = branches.flatMap(({ rewrites }) => rewrites);
+  const { rewriteOf } = await previewsOf(context, analysis);
+  const asks = (target: Target): boolean =>
+    facts.handlers.some(
+      ({ subject, findings }) => subject === target.name && findings.some((each) => !rewriteOf(each).possible),
+    );
+  const steps = nextSteps(progress)
+    .flatMap((step) => withoutPending(step, facts, pending))
+    .map((step) => (step.id === 'dual-publish' ? withQuestionsLast(step, asks) : step));
   out.progress(null);
   const figures = countFigures(analysis.result);
   return {
@@ -45,7 +54,7 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
     },
     ci: ciOf(context),
     ciWarnings: ciOf(context) === 'present' ? readInstallation(context.cwd).warnings.map(({ message }) => message) : [],
-    inFlight: [...new Set(pending.map(({ branch }) => branch))],
+    inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
     prepare: async (step, target, answers) => {
       const subject = subjectOf(facts, step, target);
@@ -81,6 +90,11 @@ function withoutPending(step: Step, facts: ProjectFacts, pending: readonly Pendi
     }),
   );
   return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
+}
+
+function withQuestionsLast(step: Step, asks: (target: Target) => boolean): Step {
+  const [first, ...rest] = [...step.targets.filter((each) => !asks(each)), ...step.targets.filter(asks)];
+  return first === undefined ? step : { ...step, targets: [first, ...rest] };
 }
 
 function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrite[] {

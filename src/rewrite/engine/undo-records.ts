@@ -45,7 +45,7 @@ export interface UndoRecord extends UndoSubject {
 export const keptStage = 'kept';
 
 /** File of the undo record of a rewrite: one per handler and stage, also where two services name their handlers alike. */
-function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
+export function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
   const key = hash(`${file}#${name}#${id ?? destination ?? ''}`).slice(0, 8);
   return `${folder}/${name.replace(/[^\w.-]+/g, '_')}-${key}.${stage}.json`;
 }

@@ -1,0 +1,103 @@
+import { CancelledError, ToolError } from '../../core/errors.js';
+import { exitCode } from '../../core/exit-code.js';
+import { commandLine } from '../../wizard/question.js';
+import type { SetUpRequest } from '../../wizard/session.js';
+import { branchPrefix } from '../../workspace/branches.js';
+import { currentBranch } from '../../workspace/git.js';
+import { resolveServices } from '../../workspace/services.js';
+import { diskSink, type Change } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import { withEmbedding, type Embedding } from '../embedding.js';
+import { reportError } from '../errors.js';
+import { saveChanges } from '../git/save.js';
+import { runCommandLine } from '../main.js';
+import { describeSetUp, summariseSetUp, type SetUp } from './set-up-description.js';
+
+/** Runs a command line, and returns whether it succeeded. */
+export async function runCommand(
+  args: readonly string[],
+  embedding: Embedding = { filter: withoutNext },
+): Promise<boolean> {
+  const code = await withEmbedding(embedding, () => runCommandLine(['node', 'outboxify', ...args]));
+  if (code === exitCode.cancelled) throw new CancelledError();
+  return code === exitCode.ok;
+}
+
+/** The wizard's menu says what is next. */
+function withoutNext(text: string): string | null {
+  return text.startsWith('Next: ') ? null : text.replace(/\nNext: .*/g, '');
+}
+
+interface Written {
+  readonly titles: string[];
+  readonly changes: Map<string, Change>;
+  readonly notes: Set<string>;
+}
+
+/** Runs the commands of a set-up, and saves what they write as one change. Returns the titles of those that are kept. */
+export async function runSetUp(open: () => Promise<CommandContext>, request: SetUpRequest): Promise<readonly string[]> {
+  const context = await open();
+  const written: Written = { titles: [], changes: new Map(), notes: new Set() };
+  let setUp: SetUp;
+  try {
+    for (const task of request.tasks) await runTask(context, task, written);
+    const { workspace, config } = await open();
+    setUp = {
+      service: request.service,
+      services: resolveServices(workspace, config),
+      titles: written.titles,
+      changes: [...written.changes.values()],
+      notes: [...written.notes],
+    };
+  } finally {
+    // Each command needs the files of the one before. The commit starts afresh, to see which files the user had changed.
+    if (request.saving !== 'write')
+      diskSink(context.cwd).apply(
+        [...written.changes.values()].map(({ file, before, after }) => ({ file, before: after, after: before })),
+      );
+  }
+  if (setUp.changes.length === 0) return [];
+  context.out.print(`\n${summariseSetUp(setUp)}`);
+  return request.saving === 'write' || (await commitSetUp(context, request, setUp)) ? setUp.titles : [];
+}
+
+/** A command's own output is shown only if it fails. */
+async function runTask(
+  { out }: CommandContext,
+  { title, args }: SetUpRequest['tasks'][number],
+  { titles, changes, notes }: Written,
+): Promise<void> {
+  out.print(out.style.dim(`$ ${commandLine({ args })}`));
+  const held: { readonly text: string; readonly kind: string }[] = [];
+  const isDone = await runCommand(args, {
+    filter(given, kind) {
+      const text = withoutNext(given);
+      if (text !== null) held.push({ text, kind });
+      return null;
+    },
+    onWrite(written, { toDo = [] }) {
+      for (const change of written.filter(({ before, after }) => before !== after))
+        changes.set(change.file, { ...(changes.get(change.file) ?? change), after: change.after });
+      for (const each of toDo) notes.add(each);
+    },
+  });
+  if (isDone) titles.push(title);
+  for (const { text, kind } of held) {
+    if (!isDone) out.print(text);
+    else if (kind === 'note') notes.add(text.trim());
+  }
+}
+
+async function commitSetUp(context: CommandContext, { saving, branch }: SetUpRequest, setUp: SetUp): Promise<boolean> {
+  const start = await currentBranch(context.cwd);
+  const base = saving !== 'commit' && start?.startsWith(branchPrefix) === true ? start : null;
+  const flags = saving === 'commit' ? { commit: true } : { branch: true as const, pr: saving === 'pr' };
+  try {
+    await saveChanges(context, { ...flags, allowDirty: true }, setUp.changes, describeSetUp(setUp, branch, base));
+    return true;
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    reportError(error, { out: context.out, asJson: false });
+    return false;
+  }
+}
