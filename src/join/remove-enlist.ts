@@ -36,7 +36,8 @@ export function removeEnlist(
     return true;
   });
   for (const load of isUsed ? [] : loads.filter((each) => !/\bas\b|[{,]\s*(?!enlist\b)\w|:/.test(namesOf(each)))) {
-    const { start, end } = linesAround(text, { start: load.getStart(), end: load.end });
+    const comment = /^ \/\/ Lets scopes .*/.exec(text.slice(load.end))?.[0] ?? '';
+    const { start, end } = linesAround(text, { start: load.getStart(), end: load.end + comment.length });
     remove(start, end);
   }
   for (const load of isUsed ? [] : fromEntry) {

@@ -206,6 +206,7 @@ it.each([
     "const { enlist } = require('./outbox/enlist');\nenlist(db)('orders'); enlist(new Item).save(); team.enlist(1);\n",
     "db('orders'); (new Item).save(); team.enlist(1);\n",
   ],
+  ["import './outbox/enlist'; // Lets scopes see the queries of libraries.\nrun();\n", 'run();\n'],
   ["import './outbox/enlist';\nimport './outbox/capture';\n", "import './outbox/capture';\n"],
   [
     "import { enlist } from './outbox/enlist';\nenlist(a?.b).c(); all.map(enlist);\n",

@@ -61,7 +61,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         'outboxify.json',
         '.outboxify/baseline.json',
         '.github/workflows/outboxify.yml',
-        'src/outbox/store.ts',
+        'src/outbox/index.ts',
       ]),
     );
     await terminal.choose('What next?', 'Rewrite to dual-publish: OrderService.place');
@@ -177,8 +177,8 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
       ]);
       const database = await createDatabase('postgresql', postgres.url);
       const store = (at) =>
-        database.query(`INSERT INTO outbox (id, type, aggregate_type, aggregate_id, payload, headers, occurred_at)
-        VALUES (gen_random_uuid(), 'order.placed', 'order', '1', '{}', '{}', ${at})`);
+        database.query(`INSERT INTO outbox (id, message_type, aggregate_type, aggregate_id, payload, occurred_at)
+        VALUES (gen_random_uuid(), 'order.placed', 'order', '1', '{}', ${at})`);
       try {
         await store("now() - interval '1 hour'");
         const terminal = onTerminal([], root, { DATABASE_URL: database.url });
@@ -187,7 +187,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         await terminal.choose('Cut over?', 'Commit to main');
         await terminal.choose('What should become of the 1 row', 'Close them');
         await terminal.choose('What next?', 'Generate the relay');
-        expect(await database.query('SELECT id FROM outbox WHERE sent_at IS NULL')).toEqual([]);
+        expect(await database.query("SELECT id FROM outbox WHERE status = 'pending'")).toEqual([]);
         await terminal.choose('Generate the relay?', 'Commit to main');
         await terminal.choose('What next?', "Record the relay's health");
         await terminal.choose("Record the relay's health?", 'Commit to main');
@@ -195,7 +195,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         expect(terminal.shown()).not.toContain('Rewrite to outbox-only');
         // What a deployed relay leaves behind.
         await store('now()');
-        await database.query('UPDATE outbox SET sent_at = now(), attempts = 1 WHERE sent_at IS NULL');
+        await database.query("UPDATE outbox SET status = 'sent', sent_at = now() WHERE status = 'pending'");
         await terminal.choose("Record the relay's health?", 'Commit to main');
         await terminal.choose('What next?', 'Rewrite to outbox-only');
         await terminal.choose('Keep this change?', 'Commit to main');

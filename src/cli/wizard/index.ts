@@ -1,3 +1,4 @@
+import { CancelledError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
 import { noStep, eachStep, type Step } from '../../plan/next.js';
@@ -46,9 +47,15 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     git: await openRepository(context),
     done: [],
   };
-  await withEmbedding({ shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>
-    sharingWorkspaces(() => keepingAnalyses(() => runSession(session))),
-  );
+  try {
+    await withEmbedding({ shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>
+      sharingWorkspaces(() => keepingAnalyses(() => runSession(session))),
+    );
+  } catch (error) {
+    // The command that was cancelled has said so.
+    if (error instanceof CancelledError) return exitCode.cancelled;
+    throw error;
+  }
   return exitCode.ok;
 }
 
