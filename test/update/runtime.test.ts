@@ -137,6 +137,18 @@ describe('a project of an earlier release', () => {
     expect(await runOk(cwd, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
+  it.each([
+    ['project', 'src/outbox', 'scope.ts'],
+    ['symfony/project', 'src/Outbox', 'Outbox.php'],
+  ])('gets the files that it imports if its code is generated anew: %s', async (name, folder, file) => {
+    const files = [...readTree(`fixtures/release-0.2.0/${name}`)].filter(
+      ([each]) => !each.startsWith(folder) && !each.endsWith('outbox.yaml'),
+    );
+    const cwd = temporaryProject(Object.fromEntries(files));
+    await runOk(cwd, ['migration', 'outbox', '--write']);
+    expect(existsSync(path.join(cwd, folder, file))).toBe(true);
+  });
+
   it('is told of an import that the move leaves without its export', async () => {
     const cwd = copyProject({ release });
     editFile(cwd, 'src/main.ts', (text) => `import type { Route } from './outbox/routes';\n${text}`);

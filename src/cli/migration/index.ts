@@ -30,6 +30,7 @@ import { assertForCollections } from './collections.js';
 import { withEntry } from './entry.js';
 import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
+import { inImportedLayout } from './flat-imports.js';
 import { withJoin } from './join.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { checkSymfonyCode } from './symfony.js';
@@ -44,7 +45,10 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   const context = await openContext(options);
   assertServices(context);
   const chosen = chooseService(context, options.service);
-  const service = options.form === undefined ? chosen : { ...chosen, form: options.form };
+  const service = inImportedLayout(
+    context.workspace,
+    options.form === undefined ? chosen : { ...chosen, form: options.form },
+  );
   if (service.database === 'mongodb') assertForCollections(options);
   const known = tablesOf(context.config, readGenerated(context.workspace, service));
   const flagged = flaggedTables(options, known);
