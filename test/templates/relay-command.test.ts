@@ -6,7 +6,7 @@ import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { onlyRouteTypes } from '../../src/templates/route-types.js';
-import { flatLayout, temporaryProject } from '../project.js';
+import { temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";
 const routesFile = (entries: string): string =>
@@ -112,18 +112,17 @@ describe('outboxify relay', () => {
   it('writes one that stands by itself for a service on MongoDB, and no connector', async () => {
     const cwd = temporaryProject({
       'package.json': JSON.stringify({ name: 'parcels', dependencies: { mongoose: '^9', amqplib: '^0.10' } }),
-      ...flatLayout,
       'src/main.ts': "import mongoose from 'mongoose';\nvoid mongoose.connect('');\n",
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
-    expect((await relay(cwd, { write: true })).code).toBe(0);
+    await expect(relay(cwd, { with: ['module'] })).rejects.toMatchObject({ code: 'option-not-possible' });
+    expect((await relay(cwd, { write: true, with: ['wake-up'] })).code).toBe(0);
     const read = (file: string): string => readFileSync(path.join(cwd, 'src/outbox/relay', file), 'utf8');
-    expect(read('open-database.ts')).toContain("import type { Database } from '../database';");
-    expect(read('rows.ts')).toContain("import type { OutboxDocument } from '../rows';");
-    expect(read('listen.ts')).toContain("import { openDatabase } from './open-database';");
+    expect(read('open-database.ts')).toContain("import type { Database } from '../runtime/database';");
+    expect(read('../runtime/relay/rows.ts')).toContain("import type { OutboxDocument } from '../rows';");
+    expect(read('parts.ts')).toContain("import { openDatabase } from './open-database';");
     expect(existsSync(path.join(cwd, 'src/outbox/relay/relay.module.ts'))).toBe(false);
     await expect(relay(cwd, { cdc: 'debezium' })).rejects.toMatchObject({ code: 'unsupported-stack' });
-    await expect(relay(cwd, { with: ['module'] })).rejects.toMatchObject({ code: 'option-not-possible' });
   });
 
   it('opens the database by the variable that the service reads, and names it wherever it says what to set', async () => {
