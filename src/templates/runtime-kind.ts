@@ -5,6 +5,8 @@ import { sharesRuntime } from '../workspace/layout.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
+import { hasScope, upgradeCommand } from './delivery.js';
+import { hasTableCode } from './table-code.js';
 
 /** Returns a key that two services have in common if the same run time is written for them. */
 export function runtimeKind(workspace: Workspace, service: ServiceConfig): string {
@@ -28,6 +30,11 @@ export function sharersOf(
 
 /** Returns a reason if a service needs another run time than the services that it shares one with. */
 export function findOtherKind(workspace: Workspace, all: readonly ServiceConfig[], service: ServiceConfig): Reason[] {
+  // The relay's claim names the column, and is written once for all.
+  if (sharesRuntime(service) && hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service)) {
+    const message = `The outbox of '${service.name}' has no column 'delivery', which a shared run time needs. Run '${upgradeCommand(service)}'.`;
+    return [{ code: 'runtime-differs', message }];
+  }
   const other = sharersOf(workspace, all, service).find(
     (each) => runtimeKind(workspace, each) !== runtimeKind(workspace, service),
   );

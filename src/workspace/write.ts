@@ -57,6 +57,8 @@ export function writeAll(changes: readonly PlacedChange[]): void {
     for (const folder of folders.reverse()) removeIfEmpty(folder);
     throw notWritable(current, error);
   }
+  for (const { file, absolute, after } of changes)
+    if (after === null && file.includes('/')) removeIfEmpty(path.dirname(absolute));
 }
 
 /** Writes the new content beside the file, flushed to disk, with the mode of the file that it replaces. */

@@ -167,3 +167,14 @@ it.each([
   });
   expect((await runOk(root, ['init'])).config.services.map((each) => each.runtime)).toEqual([runtime, runtime]);
 });
+
+it('asks for the column delivery in an outbox that exists', async () => {
+  const root = monorepo({
+    'services/bills/migrations/20240101000000_outbox.js':
+      "exports.up = (knex) => knex.schema.createTable('outbox', require('./columns'));",
+  });
+  await runOk(root, ['init']);
+  const command = ['migration', 'outbox', '--service', 'bills', '--write'];
+  expect(JSON.parse((await run(root, command)).stdout).reasons).toMatchObject([{ code: 'runtime-differs' }]);
+  await runOk(root, [...command, '--upgrade']);
+});

@@ -120,7 +120,7 @@ describe('a project of an earlier release', () => {
     expect(readTree(cwd)).toEqual(before);
     await runOk(cwd, ['rewrite', 'ReturnsService.accept', '--to', 'outbox-only', '--force', 'test', '--write']);
     await runOk(cwd, ['update', '--move-runtime', '--overwrite', '--write']);
-    expect(existsSync(path.join(cwd, 'src/outbox/scope.ts'))).toBe(false);
+    expect(existsSync(path.join(cwd, 'src/outbox/buses'))).toBe(false);
     expect(await runOk(cwd, ['update', '--move-runtime', '--write'])).toMatchObject({ outcome: 'nothing-to-do' });
     for (let step = 0; step < 2; step += 1) await runOk(cwd, ['rewrite', 'ReturnsService.accept', '--undo', '--write']);
     const file = 'src/returns/returns.service.ts';

@@ -91,7 +91,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     ...plan.refusals,
     ...compiler.refusals,
     ...findOldDriver(context.workspace, service),
-    ...findOtherKind(context.workspace, context.config.services, {
+    ...findOtherKind(withChanges(context.workspace, code.changes), context.config.services, {
       ...service,
       database: plan.database ?? service.database,
     }),
