@@ -78,7 +78,7 @@ test.skipIf(!database.available)(
     for (const name of ['place', 'renew']) await run(`rewrite OrderService.${name} --to dual-publish --write`);
     await run('rewrite OrderService.place --undo --write');
     const tree = readTree(path.join(cwd, 'src'));
-    expect(tree.get('order.service.ts')).not.toContain('withOutbox');
+    expect(tree.get('order.service.ts')).not.toMatch(/withOutbox/i);
 
     const built = temporaryProject({
       'main.js': main,

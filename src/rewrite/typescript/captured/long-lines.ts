@@ -46,7 +46,7 @@ function findList(
 ): List | undefined {
   const lists: List[] = [];
   walk(source, (node) => {
-    if (node.end < line.start || node.pos > line.end || ts.isTemplateExpression(node)) return false;
+    if (node.end < line.start || node.pos > line.end || ts.isTemplateExpression(node) || isWrap(node)) return false;
     if (isList(node) && itemsOf(node).pos > line.start && node.end <= line.end && canBreak(node)) lists.push(node);
     return true;
   });
@@ -58,8 +58,8 @@ function findList(
       ts.isCallExpression(list.parent) &&
       TAKES_OPTIONS.test(list.parent.expression.getText()),
   );
-  if (options !== undefined && fits(options)) return options;
-  const [longest] = lists.filter(fits).toSorted((a, b) => sizeOf(b) - sizeOf(a));
+  if (options !== undefined && (fits(options) || !lists.some(fits))) return options;
+  const [longest] = (lists.some(fits) ? lists.filter(fits) : lists).toSorted((a, b) => sizeOf(b) - sizeOf(a));
   if (longest === undefined || longest.end < (options?.end ?? 0)) return options;
   // An object as the last argument opens in the line of its call.
   const last = ts.isCallExpression(longest) ? longest.arguments.at(-1) : undefined;
@@ -78,11 +78,15 @@ function itemsOf(list: List): ts.NodeArray<ts.Node> {
       : list.properties;
 }
 
-/** Comments between items would be lost, and an undo finds the wraps of clients by their text. */
+/** An undo finds the wraps of clients, and imports, by their text. */
+function isWrap(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && /^(?:capture|enlist|import|require)$/.test(node.expression.getText());
+}
+
+/** Comments between items would be lost. */
 function canBreak(list: List): boolean {
   const items = itemsOf(list);
-  const isWrap = ts.isCallExpression(list) && /^(?:capture|enlist|import|require)$/.test(list.expression.getText());
-  return items.length > 0 && !isWrap && !items.some(ts.isOmittedExpression) && !list.getText().includes('/*');
+  return items.length > 0 && !items.some(ts.isOmittedExpression) && !list.getText().includes('/*');
 }
 
 function renderItems(list: List, { eol, indent, trailingComma }: TextStyle): string {
