@@ -68,9 +68,14 @@ function insert(given: string, specifier: string, lines: string): string {
   const others = [...exportsIn(text), ...slots]
     .filter((each) => isRoute(each.specifier) === isRoute(specifier))
     .sort((a, b) => a.start - b.start);
-  const next = others.find((each) => withoutExtension(each.specifier) > withoutExtension(specifier));
+  const next = others.find((each) => sortKey(each.specifier) > sortKey(specifier));
   const at = next?.start ?? others.at(-1)?.end ?? text.length;
   return text.slice(0, at) + lines + text.slice(at);
+}
+
+/** The explicit form's lines go after the join's, so that they merge with a branch that adds the decorator before it. */
+function sortKey(specifier: string): string {
+  return withoutExtension(specifier).replace(/(?<!\/routes)\/(?=(?:inbox|integration-event)$)/, '/join~');
 }
 
 /** Adds the part for routes to an entry's text, with a comment for each route that is expected. Many are thinned out. */

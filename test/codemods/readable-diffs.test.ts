@@ -162,6 +162,16 @@ describe('@WithOutbox', () => {
     expect(all.filter(([, patch]) => /withOutbox\(\{\s*\+?\s*stage/.test(patch))).toHaveLength(8);
   });
 
+  test('keeps its event when a caller gets a scope', async () => {
+    const { write, read, stages } = await mill(
+      method('async make()', save, publish),
+      method('async order()', save, 'await this.make();', publish.replace('loomTransaction.made', 'ordered')),
+    );
+    for (const name of ['make', 'order']) await write('rewrite', name, '--to', 'dual-publish');
+    expect(read().match(/(?<=events: \(\) => ).*\]/g)).toEqual(['[loomTransactionMadeRoute]', '[orderedRoute]']);
+    expect(await stages()).not.toContain('legacy');
+  });
+
   test('is understood by scans, a caller’s inbox, outbox-only and undo', async () => {
     const { write, read, stages, original, file } = await mill(
       subscribe,
