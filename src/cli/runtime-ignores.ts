@@ -18,7 +18,7 @@ export function unignoreRuntimes(workspace: Workspace, changes: readonly Change[
     const file = joinPath(folder, '../.gitignore');
     const before = workspace.read(file);
     return isIgnored
-      ? { file, before, after: `${before === null ? '' : `${before}\n`}!/${path.posix.basename(folder)}/\n` }
+      ? { file, before, after: `${before === null ? '' : `${before}\n`}!/${path.posix.basename(folder)}\n` }
       : [];
   });
 }

@@ -36,7 +36,11 @@ export function readIgnoreRules(root: string, ignoreFiles: readonly string[]): (
   const isFolderIgnored = (folder: string): boolean => {
     const known = folders.get(folder);
     if (known !== undefined) return known;
-    const answer = decide(folder) || decideAt(`${folder}/`, rulesFor(folder, byDirectory, above));
+    const rules = rulesFor(folder, byDirectory, above);
+    const answer = decide(folder) || decideAt(`${folder}/`, rules);
+    // A deeper file has taken the folder back in, so the overruled pattern must not hide what is below it.
+    for (const { toOwn, matcher } of answer ? [] : rules)
+      if (matcher.ignores(toOwn(`${folder}/`))) matcher.add(`!/${toOwn(folder).replace(/[*?[\\]/g, '\\$&')}/`);
     folders.set(folder, answer);
     return answer;
   };

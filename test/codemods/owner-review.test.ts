@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { temporaryProject } from '../project.js';
+import { flatLayout, temporaryProject } from '../project.js';
 
 // Patches that pass the verification, and that their owner would still turn down.
 
@@ -128,10 +128,11 @@ test("set-up exempts its files from Oxlint, and keeps its test out of a nested p
     'src/orders.js': source,
     'admin/package.json': '{ "name": "admin" }',
     'admin/menu.test.js': '',
+    ...flatLayout,
   });
   const { files } = JSON.parse(
     (await outboxify(['migration', 'outbox', '--write', '--format', 'json'], { cwd })).stdout,
   );
   expect(files.map((file) => file.path)).toContain('src/outbox/store.test.js');
-  expect(readFileSync(path.join(cwd, 'src/outbox/runtime/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
+  expect(readFileSync(path.join(cwd, 'src/outbox/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
 });

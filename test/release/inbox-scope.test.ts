@@ -52,9 +52,9 @@ describe('the files of withInbox', { timeout: 240_000 }, () => {
     expect(readdirSync(path.join(folder, 'src/outbox'))).not.toContain('store.ts');
     expect(await canCapture(folder)).toBe(false);
 
-    editFile(folder, 'src/outbox/runtime/scope.ts', (text) => `// Ours.\n${text}`);
+    editFile(folder, 'src/outbox/scope.ts', (text) => `// Ours.\n${text}`);
     await runOk(folder, ['migration', 'outbox', '--write']);
     expect(await canCapture(folder)).toBe(true);
-    expect(readText(folder, 'src/outbox/runtime/scope.ts')).toContain('// Ours.');
+    expect(readText(folder, 'src/outbox/scope.ts')).toContain('// Ours.');
   });
 });

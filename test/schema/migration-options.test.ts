@@ -206,7 +206,7 @@ describe('options of the table', () => {
       'available_at, status, traceparent)',
       "clock_timestamp(), 'pending', traceparent\n",
       'payload text, traceparent text)',
-      "traceparent: currentTraceparent() ?? '' }",
+      "traceparent: currentTraceparent() ?? '',\n",
       'traceparent!: string | null;',
     ])
       expect(traced).toContain(text);
@@ -225,7 +225,7 @@ describe('options of the table', () => {
         ({ file }) => file === 'outbox/rows.ts',
       )?.content;
       for (const text of ['available_at, status, traceparent)', "'pending', ?`", 'type, payload, traceparent])'])
-        expect(rows).toContain(text);
+        expect(rows?.replace(/,\s+\]/g, ']').replace(/\s+/g, ' ')).toContain(text);
     }
   });
 

@@ -99,6 +99,22 @@ describe('the module that handlers import', () => {
     expect(git(cwd, 'merge-file', '-p', 'lend', 'base', 'renew')).toBe(both);
   });
 
+  it('is imported over several lines once there are many names, and undone as before', async () => {
+    const many = Object.fromEntries(
+      ['first', 'second', 'third'].map((name) => [
+        name,
+        `await tell('overdue.loan.reminded.for.the.${name}.time', { id });`,
+      ]),
+    );
+    const { read, run, rewrite, stages } = await project(script(kafka, many), ['kafkajs']);
+    const before = read('src/loans.js');
+    for (const name of Object.keys(many)) await rewrite(name);
+    expect(await stages()).toEqual(Object.keys(many).map((name) => `${name} dual-publish`));
+    expect(read('src/loans.js')).not.toMatch(/.{121}/);
+    for (const name of Object.keys(many)) await run('rewrite', name, '--undo', '--write');
+    expect(read('src/loans.js')).toBe(before);
+  });
+
   it.each([
     ['src/outbox/index.js', './outbox/outboxify'],
     ['src/outbox.js', './outbox/index'],

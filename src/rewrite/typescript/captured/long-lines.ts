@@ -7,6 +7,7 @@ import type { Workspace } from '../../../workspace/workspace.js';
 
 const TAKES_OPTIONS = /^(?:[wW]ithOutbox|withInbox|captureCall)$/;
 const GENERATED_CALL = /\b(?:[wW]ithOutbox|withInbox|capture|captureCall|afterCommit|waitFor|sendAs|enlist)[(<]/;
+const OUTBOX_IMPORT = /^(?:import|const) \{ \w+(?:, \w+)+ \} (?:from |= require\()\S*outbox/;
 /** Such a comment applies to one line. */
 const LINE_DIRECTIVE = /@ts-|disable-(?:next-)?line|-ignore\b/;
 
@@ -26,6 +27,10 @@ export function breakLongLines(workspace: Workspace, change: Change): Change {
   for (let at = 0; at < lines.length; at += 1) {
     const line = lines[at] ?? '';
     if (line.trimEnd().length <= style.width || LINE_DIRECTIVE.test(`${lines[at - 1] ?? ''}${line}`)) continue;
+    if (OUTBOX_IMPORT.test(line) && !old.has(keyOf(line))) {
+      lines.splice(at, 1, ...breakImport(line, style).split('\n'));
+      continue;
+    }
     if (at >= brokenUntil && (old.has(keyOf(line)) || !GENERATED_CALL.test(line))) continue;
     const start = lines.slice(0, at).reduce((sum, each) => sum + each.length + 1, 0);
     const list = findList(parse(file, lines.join('\n')), { start, end: start + line.length }, style);
@@ -36,6 +41,13 @@ export function breakLongLines(workspace: Workspace, change: Change): Change {
     brokenUntil = Math.max(brokenUntil, at + 1) + parts.length - 1;
   }
   return { ...change, after: lines.join('\n') };
+}
+
+function breakImport(line: string, { eol, indent, trailingComma }: TextStyle): string {
+  return line.replace(
+    /\{ (.*?) \}/,
+    (_, names: string) => `{${eol}${indent}${names.replaceAll(' ', eol + indent)}${trailingComma}${eol}}`,
+  );
 }
 
 /** Returns the list to break in a line: generated options, or else the longest one that begins within the width. */
