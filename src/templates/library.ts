@@ -54,7 +54,11 @@ function placeLibraryFiles(
     files.push(placed);
     for (const name of importsOf(target, placed.content)) targets.add(name);
   }
-  return inLanguage(withPoolName(files, sharedPoolOf(workspace, library) ?? library.root), style);
+  const attributes = {
+    file: joinPath(library.outbox, '.gitattributes'),
+    content: readTemplate('runtime/gitattributes'),
+  };
+  return [...inLanguage(withPoolName(files, sharedPoolOf(workspace, library) ?? library.root), style), attributes];
 }
 
 /** The bus files take their types from `capture.ts`, so the library's gets a copy of the service's types. */

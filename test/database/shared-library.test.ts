@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
+import { existsSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
@@ -110,6 +110,13 @@ describe('a write and a publish in a shared library', { timeout: 120_000 }, () =
       expect(await query(database.url, `SELECT id FROM ${name}.items`)).toEqual([{ id }]);
       const stored = await query(database.url, `SELECT payload, delivery FROM ${name}.outbox`);
       expect(stored).toMatchObject([{ payload: { id }, delivery: { destination: name } }]);
+    }
+    for (const [name, isLeft] of [
+      ['orders', true],
+      ['bills', false],
+    ]) {
+      await runOk(root, ['rewrite', `services/${name}/src/place.js#place`, '--undo', '--write']);
+      expect(existsSync(path.join(root, 'packages/shared/src/outbox/.gitattributes'))).toBe(isLeft);
     }
   });
 

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { createRepository } from '../cli/repository.js';
 import { outboxify } from '../cli/run.js';
+import { readTree } from '../codemods/harness.js';
+import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
 import { copyProject, symfonyRelease as release } from '../release/fixture.js';
 
@@ -20,4 +22,12 @@ it('update says to deploy the stamp first when it adds EventIdSubscriber, and no
   expect(git('log', '-1', '--format=%b')).toMatch(warning);
 
   expect(await runOk(cwd, ['update', '--write'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+});
+
+it("the set-up's commit says so too, and which files need no review", async () => {
+  const cwd = temporaryProject(Object.fromEntries(readTree('fixtures/apps/hotel')));
+  const { env, git } = createRepository(cwd);
+  await outboxify(['migration', 'outbox', '--commit'], { cwd, env });
+  expect(git('log', '-1', '--format=%b')).toMatch(warning);
+  expect(git('log', '-1', '--format=%b')).toContain('src/Outbox/Runtime/');
 });

@@ -44,7 +44,7 @@ export function ciSummary(file: string, provider: string): Description {
 
 export function updateSummary(): Description {
   return summary(`outbox: update generated code to outboxify ${version()}`, 'update', () => [
-    'The generated code is merged with the current templates. Edits made by hand are kept.',
+    'A run time in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
   ]);
 }
 
@@ -55,11 +55,22 @@ export function migrationSummary(
     isNew,
     notes = [],
     command,
-  }: { readonly isNew: boolean; readonly command?: string; readonly notes?: readonly string[] },
+    runtime,
+  }: {
+    readonly runtime?: string | undefined;
+    readonly isNew: boolean;
+    readonly command?: string;
+    readonly notes?: readonly string[];
+  },
 ): Description {
   const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
   const description = summary(subject, `${table}-table-${service}`, (quote) => [
     `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
+    ...(runtime === undefined
+      ? []
+      : [
+          `${quote(`${runtime}/`)} is generated and not yours to maintain; its README says what it guarantees. Review the other files.`,
+        ]),
     'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
     ...notes,
   ]);

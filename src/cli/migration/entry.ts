@@ -23,7 +23,7 @@ export async function withEntry(
     return { ...plan, changes: chain(plan.changes, [change]) };
   const events = (await findingsOfService(context, service))
     .filter(isForOutbox)
-    .flatMap(({ publish }) => findEventName(publish) ?? []);
+    .map(({ publish, handler }) => findEventName(publish) ?? handler.name);
   const after = withRouteSection(change.after, events.map(routeStem));
   return { ...plan, changes: chain(plan.changes, [{ ...change, after }]) };
 }

@@ -25,6 +25,7 @@ import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
 import { findOnlyService, nameOne, serviceNamed } from '../service.js';
 import { withChanges } from '../join.js';
+import { withDeploySteps } from '../update/deploy-steps.js';
 import { recordFiles } from '../update/record.js';
 import { assertForCollections } from './collections.js';
 import { withEntry } from './entry.js';
@@ -133,11 +134,15 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
               ...(await withSlots(context, service, code.changes)),
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
-            migrationSummary(options.table, service.name, {
-              isNew: !plan.isThere,
-              command: plan.command,
-              notes: compiler.followUps.map(({ message }) => message),
-            }),
+            withDeploySteps(
+              migrationSummary(options.table, service.name, {
+                isNew: !plan.isThere,
+                command: plan.command,
+                notes: compiler.followUps.map(({ message }) => message),
+                runtime: plan.code.length > 0 ? service.runtime : undefined,
+              }),
+              [...plan.followUps, ...symfony.followUps],
+            ),
           )),
           reasons: [
             ...compiler.followUps,

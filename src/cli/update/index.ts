@@ -77,7 +77,12 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const all = await withExemptions({ workspace, config }, chain(planned, records));
   const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
   const outcome = {
-    ...(await saveChanges(context, options, all, withDeploySteps(updateSummary(), steps))),
+    ...(await saveChanges(
+      context,
+      options,
+      all,
+      withDeploySteps(updateSummary(), [...steps, ...reasons.filter(({ code }) => code === 'runtime-overwritten')]),
+    )),
     reasons: [
       ...reasons,
       ...moved,

@@ -3,8 +3,8 @@ import { ToolError } from '../../../core/errors.js';
 import { readBytes } from '../../../workspace/folder.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Change } from '../../../workspace/sink.js';
-import { overlay, type Workspace } from '../../../workspace/workspace.js';
-import { projectOf } from '../../../editing/project.js';
+import { filesIn, overlay, type Workspace } from '../../../workspace/workspace.js';
+import { isSource, projectOf } from '../../../editing/project.js';
 import { importsFile, undoEntry } from './entry.js';
 import { isWhole, locate, revert, toFileUndo, type FileUndo, type Part } from './file-undo.js';
 import { applyHunks, type Hunk } from '../../engine/hunks.js';
@@ -26,6 +26,7 @@ import {
 import { keepingWraps } from './wraps.js';
 import { isPhp } from '../../engine/languages.js';
 import { isEntry } from '../../../workspace/entry.js';
+import { joinPath } from '../../../workspace/paths.js';
 
 /** Returns the hunk by which a part goes; null if it stays. */
 type Choice = (part: Part, undo: FileUndo) => Hunk | null;
@@ -216,11 +217,16 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Out
     project
       .filesMentioning(target.replace(/^.*\/|\.\w+$/g, ''))
       .filter((file) => importsFile(project.workspace, file, project.workspace.read(file) ?? '', target));
+  // A folder's attributes go with its last script.
+  const usersOf = (file: string): readonly string[] =>
+    file.endsWith('/.gitattributes')
+      ? filesIn(project.workspace, joinPath(file, '..')).filter(isSource)
+      : importers(file);
   const isEdited = (file: string): boolean => !isAsLeft(workspace, files, file);
   const gone = new Set(made.map(({ file }) => file).filter((file) => stage !== keptStage || !isEdited(file)));
   for (let size = -1; size !== gone.size;) {
     size = gone.size;
-    for (const file of gone) if (importers(file).some((other) => !gone.has(other))) gone.delete(file);
+    for (const file of gone) if (usersOf(file).some((other) => !gone.has(other))) gone.delete(file);
   }
   const edited = [...gone].find(isEdited);
   if (edited !== undefined) throw changedSince(edited, 'it was made by the rewrite and edited since');
