@@ -77,7 +77,7 @@ function withEdit(scripts: Scripts, workspace: Workspace, files: readonly string
   const isScript = (file: string): boolean => frontend.isSource(file) && workspace.read(file) !== null;
   if (
     scripts.facts.size < FEWEST_SCRIPTS ||
-    !files.every((file) => isScript(file) || file.endsWith('/.generated.json'))
+    !files.every((file) => isScript(file) || /\/\.(?:generated\.json|gitattributes)$/.test(file))
   )
     return null;
   const links = frontend.linkModules(workspace);

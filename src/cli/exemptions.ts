@@ -12,7 +12,7 @@ import type { CommandContext } from './context.js';
 import { declareRuntimeImports } from './runtime-dependencies.js';
 import { unignoreRuntimes } from './runtime-ignores.js';
 
-type Project = Pick<CommandContext, 'workspace' | 'config'>;
+type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
 
 /** Commands rewrite these files in a format of their own. */
 const ownPaths = ['.outboxify', 'OUTBOX-MIGRATION.md', 'outboxify.json'];

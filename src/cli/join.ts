@@ -13,6 +13,7 @@ import { overlay, type Workspace } from '../workspace/workspace.js';
 import { analyseProject } from './analyse.js';
 import type { CommandContext } from './context.js';
 import { recordLibraries } from './update/libraries.js';
+import { editUndoRecords } from './update/undo-records.js';
 import { findEntry } from '../workspace/entry.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
@@ -58,22 +59,25 @@ export async function removeEnlistCalls(
 ): Promise<readonly Change[]> {
   const services = resolveServices(workspace, config);
   const entry = findEntry(workspace, service);
-  const changes = workspace
+  const edit = (file: string, text: string): string =>
+    text.includes('enlist')
+      ? removeEnlist(
+          file,
+          text,
+          (specifier) => entry !== null && projectOf(workspace).resolve(specifier, file) === entry,
+        )
+      : text;
+  const own = workspace
     .files()
     .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isInFolder(file, service.outbox))
-    .filter((file) => serviceOf(services, file)?.name === service.name && isInFolder(file, service.root))
-    .flatMap((file) => {
-      const before = workspace.read(file) ?? '';
-      const after = before.includes('enlist')
-        ? removeEnlist(
-            file,
-            before,
-            (specifier) => entry !== null && projectOf(workspace).resolve(specifier, file) === entry,
-          )
-        : before;
-      return after === before ? [] : [{ file, before, after }];
-    });
-  return formatChanges(workspace, changes);
+    .filter((file) => serviceOf(services, file)?.name === service.name && isInFolder(file, service.root));
+  const changes = own.flatMap((file) => {
+    const before = workspace.read(file) ?? '';
+    const after = edit(file, before);
+    return after === before ? [] : [{ file, before, after }];
+  });
+  const records = await editUndoRecords(workspace, (file, text) => (own.includes(file) ? edit(file, text) : text));
+  return [...(await formatChanges(workspace, changes)), ...records];
 }
 
 /** Returns the changes of two steps, of which the second has seen the result of the first. */

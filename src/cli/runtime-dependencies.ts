@@ -8,7 +8,11 @@ import type { CommandContext } from './context.js';
 
 /** The package of a shared run time has to declare what its new files import. It gets the ranges that the services have. */
 export function declareRuntimeImports(
-  { workspace, config: { services } }: Pick<CommandContext, 'workspace' | 'config'>,
+  {
+    workspace,
+    config: { services },
+    out,
+  }: Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>,
   changes: readonly Change[],
 ): readonly Change[] {
   const texts = new Map<string, string>();
@@ -34,5 +38,7 @@ export function declareRuntimeImports(
         );
     }
   }
+  for (const file of texts.keys())
+    out?.note(`'${file}' gets new dependencies. Install again, and commit the lock file.`);
   return [...texts].map(([file, after]) => ({ file, before: workspace.read(file), after }));
 }

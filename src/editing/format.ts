@@ -34,7 +34,9 @@ export async function formatNewFiles(workspace: Workspace, files: readonly NewFi
   for (const { file, content: plain } of files) {
     const content = withLintHeader(workspace, file, plain);
     try {
-      formatted.push({ file, content: (await (await prettierFormatter(workspace, file))?.(content)) ?? content });
+      const format = await prettierFormatter(workspace, file);
+      // Prettier does not always settle in one pass, and its check would then fail.
+      formatted.push({ file, content: format === null ? content : await format(await format(content)) });
     } catch {
       formatted.push({ file, content }); // no parser for this kind of file
     }

@@ -5,6 +5,7 @@ import type { ChangeOutcome } from '../core/outcome.js';
 import { decode } from './decode.js';
 import { encodeLike } from './encode.js';
 import { isInside } from './paths.js';
+import { readBytes } from './folder.js';
 import { toPatch } from './patch.js';
 import { notWritable, statOf, writeAll, type PlacedChange } from './write.js';
 
@@ -70,6 +71,7 @@ function place(root: string, changes: readonly Change[]): Checked[] {
   const seen = new Set<string>();
   return changes
     .filter(({ before, after }) => before !== after)
+    .filter((change) => !isMade(realRoot, change))
     .map((change) => {
       if (seen.has(change.file)) throw new Error(`two changes of one file: ${change.file}`);
       seen.add(change.file);
@@ -81,6 +83,14 @@ function place(root: string, changes: readonly Change[]): Checked[] {
       assertWritable(bytes);
       return { ...change, bytes };
     });
+}
+
+/** Commands for two services may run at once, and both add the same file to the run time that they share. */
+function isMade(root: string, { file, after }: Change): boolean {
+  const absolute = resolveInside(root, file);
+  return (
+    after !== null && statOf(absolute)?.size === Buffer.byteLength(after) && readBytes(root, file)?.toString() === after
+  );
 }
 
 function resolveInside(root: string, file: string): string {

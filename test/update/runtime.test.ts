@@ -143,6 +143,15 @@ describe('a project of an earlier release', () => {
     expect(readText(cwd, file)).toBe(readText('fixtures/release-0.2.0/originals', file));
   });
 
+  it.each([[[]], [['--join']]])('can still undo every rewrite after update %j', async (flags) => {
+    const cwd = copyProject({ release });
+    await runOk(cwd, ['update', '--write', ...flags]);
+    await runOk(cwd, ['inbox', 'LabelsController.onParcelPacked', '--undo', '--write']);
+    for (const name of ['ReturnsService.accept', 'ParcelsService.pack'])
+      await runOk(cwd, ['rewrite', name, '--undo', '--write']);
+    for (const [file, text] of readTree('fixtures/release-0.2.0/originals')) expect(readText(cwd, file)).toBe(text);
+  });
+
   it('compiles after the move from the first release too, and takes a further rewrite', async () => {
     const cwd = copyProject();
     await runOk(cwd, ['update', '--move-runtime', '--overwrite', '--write']);

@@ -170,3 +170,9 @@ function content(root: string, file: string): string | null {
   const absolute = path.join(root, file);
   return existsSync(absolute) ? readFileSync(absolute, 'utf8') : null;
 }
+
+test('a file that another command has just created with the same text is no obstacle', () => {
+  const sink = diskSink(temporaryProject({ 'scope.js': 'shared\n' }));
+  const changes = ['scope.js', 'index.js'].map((file) => ({ file, before: null, after: 'shared\n' }));
+  expect(sink.apply(changes).files).toEqual([{ path: 'index.js', change: 'created' }]);
+});

@@ -42,8 +42,11 @@ export function ciSummary(file: string, provider: string): Description {
   };
 }
 
-export function updateSummary(): Description {
-  return summary(`outbox: update generated code to outboxify ${version()}`, 'update', () => [
+export function updateSummary({ moveRuntime = false, join = false }): Description {
+  const subject = moveRuntime ? 'move the run time' : `update generated code to outboxify ${version()}`;
+  return summary(`outbox: ${subject}`, 'update', () => [
+    ...(moveRuntime ? ["The run time moves apart from the team's files, and the imports follow it."] : []),
+    ...(join ? ['Where the pool could be joined, every query below a scope now takes part in its transaction.'] : []),
     'A run time in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
   ]);
 }

@@ -64,7 +64,7 @@ export async function undoChange(
     notes.push(`'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`);
   if (plan.kept.length > 0)
     notes.push(
-      `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them.`,
+      `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,
     );
   notes.push(...(plan.notes ?? []), ...gitNotes);
   return report(context, options, { outcome, notes });

@@ -19,6 +19,7 @@ import { withJoin } from './join.js';
 import { generatedLibraries } from './libraries.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from './plan.js';
+import { followCreatedFiles } from './undo-records.js';
 import { chain, withChanges } from '../join.js';
 import { sharesRuntime } from '../../workspace/layout.js';
 import { findOtherKind } from '../../templates/runtime-kind.js';
@@ -69,19 +70,24 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       : services
           .filter(({ service }) => !libraryOutboxes(workspace).includes(service.outbox))
           .flatMap(({ service }) => joinProblems(workspace, service));
+  if (options.write === true)
+    planned = chain(planned, await followCreatedFiles(withChanges(workspace, planned), planned));
   // The records come last: of an update that is cut off, the next one knows what it still has to do.
   const records =
     options.write === true
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
-  const all = await withExemptions({ workspace, config }, chain(planned, records));
+  const all = await withExemptions({ ...context, config }, chain(planned, records));
   const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
   const outcome = {
     ...(await saveChanges(
       context,
       options,
       all,
-      withDeploySteps(updateSummary(), [...steps, ...reasons.filter(({ code }) => code === 'runtime-overwritten')]),
+      withDeploySteps(updateSummary(options), [
+        ...steps,
+        ...reasons.filter(({ code }) => code === 'runtime-overwritten'),
+      ]),
     )),
     reasons: [
       ...reasons,

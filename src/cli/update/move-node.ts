@@ -1,11 +1,12 @@
 // `update --move-runtime` for a Node service: from the flat layout, or between a run time of its own and a shared one.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../../editing/format.js';
+import { withoutLintHeader } from '../../editing/lint-header.js';
 import { isSource, projectOf } from '../../editing/project.js';
-import { isAsRecorded } from '../../editing/same-code.js';
-import { recordText, textAfter, toUndoFile, undoRecords } from '../../rewrite/engine/undo-records.js';
+import { isAsRecorded, withLf } from '../../editing/same-code.js';
 import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
@@ -17,7 +18,7 @@ import { renderRoutesFile } from '../../templates/place.js';
 import { sharersOf } from '../../templates/runtime-kind.js';
 import { hasTableCode, tableExports } from '../../templates/table-code.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeFile, nameInLayout, pathInLayout, sharesRuntime } from '../../workspace/layout.js';
+import { isRuntimeFile, nameInLayout, pathInLayout, sharesRuntime, TEAM_FILES } from '../../workspace/layout.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
@@ -35,6 +36,7 @@ import {
 } from './move-imports.js';
 import { withoutRouteTypes } from './move-routes.js';
 import { planUpdate, type UpdatePlan } from './plan.js';
+import { editUndoRecords } from './undo-records.js';
 
 interface Move {
   /** As it is before the move. */
@@ -73,7 +75,9 @@ export async function planNodeMove(
   const prepared = [
     ...removed.map((file) => ({ file, before: workspace.read(file), after: null })),
     ...(await formatChanges(workspace, imports)),
-    ...(await redirectUndoRecords(move, users)),
+    ...(await editUndoRecords(workspace, (file, text) =>
+      users.includes(file) ? redirectText(move, file, text) : text,
+    )),
     ...(await formatNewChanges(workspace, planNewEntry(move))),
   ];
   const routes = planRoutes(move);
@@ -107,7 +111,13 @@ export async function planNodeMove(
     return recorded === undefined ? !sharesRuntime(from) : !isAsRecorded(file, recorded, workspace.read(file) ?? '');
   });
   return {
-    changes,
+    changes: chain(
+      changes,
+      removeLintHeaders(move, withChanges(workspace, changes), [
+        ...users,
+        joinPath(to.outbox, `relay/parts${extension}`),
+      ]),
+    ),
     generated: updated.generated,
     reasons: [
       ...edited.map((file) => describeEdit(file, overwrite)),
@@ -181,29 +191,14 @@ function redirect(
   return { isEntry, specifier: specifierInLayout(to, file, pathInLayout(to, name)) };
 }
 
-/** An undo restores the texts that it has recorded, so those get the new imports too. */
-async function redirectUndoRecords(move: Move, users: readonly string[]): Promise<Change[]> {
-  const { workspace } = move;
-  const redirected = async (file: string, before: string): Promise<string> =>
-    (await formatChanges(workspace, [{ file, before, after: redirectText(move, file, before) }]))[0]?.after ?? before;
-  const changes: Change[] = [];
-  for (const record of undoRecords(workspace)) {
-    const files = [];
-    for (const each of record.files) {
-      const { file, before, patch } = each;
-      const left = before === null ? workspace.read(file) : textAfter(before, patch);
-      const isKnown =
-        left !== null && (before !== null || toUndoFile({ file, before, after: left }).afterHash === each.afterHash);
-      if (!isKnown || !users.includes(file)) files.push(each);
-      else
-        files.push(
-          toUndoFile({ file, before: before && (await redirected(file, before)), after: await redirected(file, left) }),
-        );
-    }
-    if (JSON.stringify(files) !== JSON.stringify(record.files))
-      changes.push({ file: record.path, before: workspace.read(record.path), after: recordText(record, files) });
-  }
-  return changes;
+/** The team's files are linted like the rest of its code. */
+function removeLintHeaders({ from }: Move, current: Workspace, files: readonly string[]): Change[] {
+  return files
+    .filter((file) => isInFolder(file, from.outbox) && TEAM_FILES.test(withoutExtension(nameInLayout(from, file))))
+    .flatMap((file) => {
+      const before = current.read(file);
+      return before === null ? [] : { file, before, after: withLineEndsOf(before, withoutLintHeader(withLf(before))) };
+    });
 }
 
 function planRoutes({ workspace, from, to }: Move): { readonly change: Change; readonly template: string } | null {

@@ -11,7 +11,7 @@ import { compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comp
 /** Proves a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
 export function prove(input: ProofInput): Proof {
   for (const { file, after } of input.changes) {
-    const errors = after === null ? [] : syntaxErrors(parse(file, after));
+    const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrors(parse(file, after));
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
   const lost = input.changes
