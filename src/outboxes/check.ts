@@ -2,12 +2,14 @@ import type { Analysis } from '../analysis/analysis.js';
 import { hasIgnoreComment } from '../core/ignore-comment.js';
 import type { OutboxSeen } from '../core/outbox.js';
 import type { Problem } from '../core/problem.js';
+import { recordName } from '../workspace/generated.js';
 import { findManifests } from '../workspace/manifests.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxModel, type OutboxModel } from './model.js';
 import { toOutboxQueries, type OutboxQuery } from './queries.js';
 import { outboxRules } from './rules.js';
 import { outboxesSeen } from './seen.js';
+import { checksumOf } from '../workspace/checksum.js';
 
 /** What is wrong with the outboxes and inboxes that a project has already, each place once for each rule. */
 export function outboxProblems(
@@ -30,7 +32,7 @@ export function outboxProblems(
   );
   const seen = new Set<string>();
   return problems
-    .filter((problem) => !isIgnored(problem, workspace))
+    .filter((problem) => !isIgnored(problem, workspace) && !isUneditedRuntime(workspace, problem.file))
     .filter(({ rule, file, line }) => !seen.has(`${rule}\0${file}\0${line}`) && seen.add(`${rule}\0${file}\0${line}`));
 }
 
@@ -49,7 +51,7 @@ export function findOutboxQueries(
   workspace: Workspace,
 ): readonly OutboxQuery[] {
   const model = modelOf(analysis, workspace);
-  return model === null ? [] : toOutboxQueries(model);
+  return model === null ? [] : toOutboxQueries(model).filter(({ file }) => !isUneditedRuntime(workspace, file));
 }
 
 function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): OutboxModel | null {
@@ -59,6 +61,14 @@ function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspa
     textOf: (file) => workspace.read(file) ?? '',
     dependencies,
   });
+}
+
+/** The rules are for hand-written code, and would take the run time's look at earlier rows for a claim. */
+function isUneditedRuntime(workspace: Workspace, file: string): boolean {
+  const checksum = checksumOf(workspace.read(file) ?? '');
+  return workspace
+    .files()
+    .some((each) => each.endsWith(`/${recordName}`) && workspace.read(each)?.includes(checksum) === true);
 }
 
 /** Whether a comment in the line, or in the one above, says that it is meant, and why: `// outboxify-ignore <rule>: <reason>`. */

@@ -80,7 +80,7 @@ module.exports = { place, Order };
 
       const { instant, rows } = await run('ops cut-over --write');
       expect(rows).toBe(1);
-      await run('relay --write');
+      await run('relay --with leader --write');
       const sent = (): string => readFileSync(path.join(cwd, 'sent'), 'utf8');
       const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], {
         cwd,

@@ -115,6 +115,7 @@ it.skipIf(!postgres.available)(
       'dual-publish',
       'legacy',
     ]);
-    expect(readFileSync(path.join(cwd, 'packages/shop/src/index.js'), 'utf8')).toContain('/join-shared');
+    expect(readFileSync(path.join(cwd, 'packages/shop/src/index.js'), 'utf8')).toContain('./outbox/index.js');
+    expect(readFileSync(path.join(cwd, 'packages/shop/src/outbox/index.js'), 'utf8')).toContain('/join-shared');
   },
 );
