@@ -51,7 +51,7 @@ export function findOutboxQueries(
   workspace: Workspace,
 ): readonly OutboxQuery[] {
   const model = modelOf(analysis, workspace);
-  return model === null ? [] : toOutboxQueries(model).filter(({ file }) => !isUneditedRuntime(workspace, file));
+  return model === null ? [] : toOutboxQueries(model);
 }
 
 function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): OutboxModel | null {
