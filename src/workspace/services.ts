@@ -135,12 +135,21 @@ function isDoctrineProject(workspace: Workspace, root: string): boolean {
 /** Returns the top folder of the file that `npm start` or `main` names, if that folder holds sources. */
 function entryFolder(workspace: Workspace, root: string): string | null {
   const { main, scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
-  const started = /\b(?:node|nodemon|tsx|ts-node)\s+(?:--\S+\s+)*([\w.][\w./-]*)/.exec(
-    String(toObject(scripts)['start']),
-  );
-  const entry = started?.[1] ?? main;
+  const start = String(toObject(scripts)['start']);
+  const started =
+    /\b(?:node|nodemon|tsx|ts-node)\s+(?:(?:-r|--require|--import|--loader|--env-file)\s+\S+\s+|--\S+\s+)*([\w.][\w./-]*)/.exec(
+      start,
+    );
+  // Earlier versions took a preload or `main` for the entry point. Code that they put there stays.
+  const settled = [started?.[1], ...start.split(/\s+/), main]
+    .map((entry) => topFolder(workspace, root, entry))
+    .find((folder) => folder !== null && workspace.read(joinPath(folder, 'outbox/.generated.json')) !== null);
+  return settled ?? topFolder(workspace, root, started?.[1] ?? main);
+}
+
+function topFolder(workspace: Workspace, root: string, entry: unknown): string | null {
   const [top = '.'] = typeof entry === 'string' ? joinPath(entry).split('/') : [];
-  if (/^(?:\.|(?:bin|scripts|dist|build|out|node_modules)$)/.test(top)) return null;
+  if (/^(?:\.|$|(?:bin|scripts|dist|build|out|node_modules)$)/.test(top)) return null;
   return filesIn(workspace, joinPath(root, top)).length > 0 ? joinPath(root, top) : null;
 }
 
