@@ -119,6 +119,18 @@ describe("the check on a team's database", () => {
     expect(await contentsOf(at)).toEqual(before);
   });
 
+  it.for([
+    ['drizzle', 'postgresql', 'outbox', 'inbox', /^SKIPPED outbox.*\nSKIPPED relay.*\nok +duplicate.*\n$/],
+    ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){3}$/],
+  ] as const)('skips what %s on %s cannot test without an %s', async ([orm, dialect, one, other, text], { skip }) => {
+    skip(!isHere[dialect]);
+    const [root, at] = [place([orm, dialect, 'cjs']), await migrated(dialect)];
+    await at.run(`DROP TABLE ${one}`);
+    expect(await check(root, at.url)).toEqual({ code: 0, text: expect.stringMatching(text) as string });
+    await at.run(`DROP TABLE ${other}`);
+    expect(await check(root, at.url)).toEqual({ code: 2, text: expect.stringContaining('migrations') as string });
+  });
+
   it("does not fall back on the service's own database", async () => {
     const result = await check(place(['pg', 'postgresql', 'cjs']), '', { DATABASE_URL: 'not an address' });
     expect(result).toEqual({ code: 2, text: expect.stringContaining('Set OUTBOX_TEST_DATABASE_URL') as string });

@@ -40,6 +40,13 @@ describe.each(['postgresql', 'mariadb'] as const)('a new Symfony project on %s',
       expect(await runTest()).toEqual({ code: 0, stdout });
     });
 
+    it('asks for the migrations if a table is missing', async () => {
+      await shop.database.run('ALTER TABLE outbox RENAME TO away');
+      const ended = await shop.start(['app:outbox:test']).ended;
+      await shop.database.run('ALTER TABLE away RENAME TO outbox');
+      expect(ended).toMatchObject({ code: 2, stdout: expect.stringContaining('Run the migrations') });
+    });
+
     if (dialect === 'mariadb') {
       it('fails it with a table that has no transactions', async () => {
         await shop.database.run('ALTER TABLE outbox ENGINE = Aria');

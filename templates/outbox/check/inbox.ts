@@ -4,7 +4,7 @@ import { withInbox } from '../with-inbox.js';
 import { expectEqual, type Checks } from './kit.js';
 import { count, remove } from './tables.js';
 
-const inbox = '"inbox"';
+export const table = '"inbox"';
 
 export const checks: Checks = {
   async 'duplicate: a failed delivery can be repeated, and a copy is skipped'(context) {
@@ -21,7 +21,7 @@ export const checks: Checks = {
       await deliver();
       expectEqual({ rows: await count(context, context.name) }, { rows: 1 });
     } finally {
-      await remove(context, inbox, { consumer: context.name });
+      await remove(context, table, { consumer: context.name });
     }
   },
 };

@@ -3,23 +3,30 @@ import { randomBytes } from 'node:crypto';
 import type { Transaction } from '../database.js';
 import { driver } from '../driver.js';
 import { openFrame } from '../scope.js';
-import { find, type Checks, type Join } from './kit.js';
+import { find, type Checks, type Context, type Join } from './kit.js';
 import { openDatabase } from './open.js';
-import { createTable, dropTable, insert } from './tables.js';
+import { createTable, dropTable, insert, isMissing } from './tables.js';
 
 const suites = { outbox: './outbox', inbox: './inbox', relay: '../relay/check' };
 const extension = /\.[jt]s$/.exec(process.argv[1] ?? '')?.[0] ?? '.js';
 
-/** The arguments name suites; without any, all that the run time has are run. */
-async function findChecks(asked: readonly string[]): Promise<Checks> {
+/** The arguments name suites; without any, all are run that the run time has code for and the database has a table for. */
+async function findChecks(asked: readonly string[], context: Pick<Context, 'url' | 'database'>): Promise<Checks> {
   const checks = {};
+  let whyNone = 'No check was found beside this file.';
   for (const name of asked.length > 0 ? asked : Object.keys(suites)) {
     const file = (suites as Record<string, string | undefined>)[name];
-    const suite = file === undefined ? null : await find<{ checks: Checks }>(file + extension);
+    const suite = file === undefined ? null : await find<{ checks: Checks; table: string }>(file + extension);
     if (suite === null && asked.length > 0) throw new Error(`The run time has no check '${name}'.`);
+    if (suite !== null && (await isMissing(context, suite.table))) {
+      whyNone = `The database has no table ${suite.table}. Run the service's migrations on it first.`;
+      if (asked.length > 0) throw new Error(whyNone);
+      console.log(`SKIPPED ${name}: the database has no table ${suite.table}`);
+      continue;
+    }
     Object.assign(checks, suite?.checks);
   }
-  if (Object.keys(checks).length === 0) throw new Error('No check was found beside this file.');
+  if (Object.keys(checks).length === 0) throw new Error(whyNone);
   return checks;
 }
 
@@ -31,10 +38,10 @@ async function scopeTransaction(target: object): Promise<Transaction | undefined
 
 async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<number> {
   if (!url) throw new Error("Set OUTBOX_TEST_DATABASE_URL to a database that has the service's migrations.");
-  const checks = await findChecks(process.argv.slice(2));
   const join = await find<{ joinPool: Join }>(`../join${extension}`);
   const opened = await openDatabase(url, join?.joinPool ?? ((pool) => pool));
   const { database } = opened;
+  const checks = await findChecks(process.argv.slice(2), { url, database });
   let exitCode = 0;
   for (const [title, check] of Object.entries(checks)) {
     const name = `outbox_check_${randomBytes(8).toString('hex')}`;

@@ -5,7 +5,7 @@ import { withOutbox, type ScopeOptions } from '../scope.js';
 import { expectEqual, type Checks, type Context } from './kit.js';
 import { count, remove } from './tables.js';
 
-const outbox = '"outbox"';
+export const table = '"outbox"';
 
 /** It has no broker, and no relay of the service has a route for its messages. */
 const bus: Bus = {
@@ -40,11 +40,11 @@ export function withHandler(check: (handler: Handler, context: Context) => Promi
         }),
       outcome: async (status = 'pending') => ({
         rows: await count(context, context.name),
-        events: await count(context, outbox, { ...own, status }),
+        events: await count(context, table, { ...own, status }),
         sends,
       }),
     };
-    return check(handler, context).finally(() => remove(context, outbox, own));
+    return check(handler, context).finally(() => remove(context, table, own));
   };
 }
 

@@ -6,6 +6,9 @@ function open(database: Database, table: string): Promise<ReturnType<typeof coll
   return inTransaction(database, (session) => Promise.resolve(collectionOf(session, table.replace(/"/g, ''))));
 }
 
+/** The first write creates a collection, so no check has to be skipped. */
+export const isMissing: (context: object, table: string) => Promise<boolean> = () => Promise.resolve(false);
+
 /** An index creates its collection. */
 export async function createTable(database: Database, table: string): Promise<unknown> {
   return (await open(database, table)).createIndex({ amount: 1 });

@@ -1,7 +1,19 @@
+import { inspect } from 'node:util';
 import { run, type Database, type Transaction } from '../database.js';
 import type { Context } from './kit.js';
 
 type Filter = Readonly<Record<string, string>>;
+
+export async function isMissing(context: Pick<Context, 'url' | 'database'>, table: string): Promise<boolean> {
+  try {
+    await run(context.database, `SELECT 1 AS one ${from(context, table, {})} LIMIT 1`);
+    return false;
+  } catch (error) {
+    // Each ORM wraps the driver's error in its own way.
+    if (/42P01|ER_NO_SUCH_TABLE|(?:relation|table) \S+ does(?: not|n't) exist/i.test(inspect(error))) return true;
+    throw error;
+  }
+}
 
 export function createTable(database: Database, table: string): Promise<unknown> {
   return run(database, `CREATE TABLE ${table} (id serial PRIMARY KEY, amount int)`);
@@ -24,7 +36,7 @@ export function remove(context: Context, table: string, filter: Filter): Promise
 }
 
 /** The values are the check's own words, so they need no escaping. */
-function from({ url }: Context, table: string, filter: Filter): string {
+function from({ url }: Pick<Context, 'url'>, table: string, filter: Filter): string {
   const where = Object.entries(filter).map(([column, value]) => ` AND ${column} = '${value}'`);
   return `FROM ${url.startsWith('postgres') ? table : table.replace(/"/g, '`')} WHERE 1 = 1${where.join('')}`;
 }

@@ -1,11 +1,13 @@
 import { expectEqual, type Checks } from '../check/kit.js';
-import { withHandler } from '../check/outbox.js';
+import { table as outbox, withHandler } from '../check/outbox.js';
 import type { Log } from './log.js';
 import { RelayMetrics } from './metrics.js';
 import { openDatabase } from './open-database.js';
 import { readRelayOptions } from './options.js';
 import type { Publisher } from './publisher.js';
 import { Relay } from './relay.js';
+
+export const table = outbox;
 
 const done = (): Promise<void> => Promise.resolve();
 

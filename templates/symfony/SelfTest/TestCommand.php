@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\SelfTest;
 
+use Doctrine\DBAL\Exception\TableNotFoundException;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
@@ -42,6 +43,11 @@ final class TestCommand extends Command implements ServiceSubscriberInterface
             try {
                 $this->checks->get($name)->$name();
                 $output->writeln("ok      $name");
+            } catch (TableNotFoundException $error) {
+                $output->writeln("FAILED  $name: {$error->getMessage()}", OutputInterface::OUTPUT_RAW);
+                $output->writeln('A table is missing. Run the migrations on this database first.');
+
+                return self::INVALID;
             } catch (\Throwable $error) {
                 $output->writeln("FAILED  $name: {$error->getMessage()}", OutputInterface::OUTPUT_RAW);
                 $status = self::FAILURE;
