@@ -1,3 +1,4 @@
+import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import { shellWord } from '../core/invocation.js';
 import type { NewFile } from '../core/outcome.js';
@@ -7,6 +8,7 @@ import { readTemplate, withDatabaseVariable } from './files.js';
 import { withFileNames } from './javascript/convert.js';
 import { outboxLanguage } from './language.js';
 import { relayCommand } from './relay-command.js';
+import { packageOf } from './relay-entry.js';
 
 const units = [
   'outbox-relay.service',
@@ -35,7 +37,7 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       file: joinPath(service.root, 'deploy', unit),
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
-    ...renderPurgeUnits(service, purgeScript(service)),
+    ...renderPurgeUnits(service, purgeScript(service), packageOf(workspace, service)),
     service.runtime === undefined
       ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) }
       : {
@@ -45,8 +47,9 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
   ];
 }
 
-/** Returns the script that purges both tables, and the units that run it daily. */
-export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: string): NewFile[] {
+/** Returns the script that purges both tables, and the units that run it daily from `home`, as the relay's do. */
+export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: string, home = root): NewFile[] {
+  const scriptPath = path.posix.relative(home, joinPath(root, 'deploy/outbox-purge.sh'));
   // The name of a CronJob may have 52 characters.
   const job = unitName(unitName(name).slice(0, 52 - '-outbox-purge'.length));
   const withUser = (text: string): string =>
@@ -60,6 +63,7 @@ export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: str
     file: joinPath(root, 'deploy', `outbox-purge.${ending}`),
     content: (ending === 'sh' ? script : withUser(readTemplate(`deploy/outbox-purge.${ending}`)))
       .replaceAll('example-service', unitName(name))
+      .replaceAll('deploy/outbox-purge.sh', () => scriptPath)
       .replace('example-job', job),
   }));
 }

@@ -24,23 +24,33 @@ export function relayEntry(workspace: Workspace, service: ServiceConfig): string
   return isInFolder(entry, home) ? path.posix.relative(home, entry) : entry;
 }
 
-/** Whether `nest build` bundles the service, and so makes no file but its main.js. */
-export function isBundled(workspace: Workspace, service: ServiceConfig): boolean {
-  const { webpack, builder } = nestOptions(workspace, service);
-  return webpack === true || (toObject(builder)['type'] ?? builder) === 'webpack';
+/** Says how to build the relay if `nest build` bundles the service, and so makes no file but its main.js. */
+export function relayBuildStep(workspace: Workspace, service: ServiceConfig): string | null {
+  const { name, options } = nestProject(workspace, service);
+  const { webpack, builder, deleteOutDir } = options;
+  if (webpack !== true && (toObject(builder)['type'] ?? builder) !== 'webpack') return null;
+  // Unlike tsc itself, Nest rewrites the aliases of `paths` in its output.
+  const command = ['nest build', name ?? [], '--tsc', builder === undefined ? [] : '--builder tsc'].flat().join(' ');
+  const caveat =
+    deleteOutDir === true ? '. Turn off deleteOutDir in nest-cli.json, or each build deletes the other' : '';
+  return `build the relay with '${command}': the units start ${relayEntry(workspace, service)}, and webpack bundles only the service${caveat}`;
 }
 
 export function packageOf(workspace: Workspace, { root }: ServiceConfig): string {
   return foldersUp(root).find((folder) => findIn(workspace, folder, ['package.json']) !== null) ?? root;
 }
 
-function nestOptions(workspace: Workspace, service: ServiceConfig): Readonly<Record<string, unknown>> {
+function nestProject(
+  workspace: Workspace,
+  service: ServiceConfig,
+): { readonly name: string | undefined; readonly options: Readonly<Record<string, unknown>> } {
   const home = packageOf(workspace, service);
   const nest = toObject(parseLooseJson(workspace.read(joinPath(home, 'nest-cli.json')) ?? ''));
-  const project = Object.values(toObject(nest['projects']))
-    .map(toObject)
-    .find(({ root }) => typeof root === 'string' && joinPath(home, root) === service.root);
-  return { ...toObject(nest['compilerOptions']), ...toObject(project?.['compilerOptions']) };
+  const [name, project] =
+    Object.entries(toObject(nest['projects']))
+      .map(([key, value]) => [key, toObject(value)] as const)
+      .find(([, { root }]) => typeof root === 'string' && joinPath(home, root) === service.root) ?? [];
+  return { name, options: { ...toObject(nest['compilerOptions']), ...toObject(project?.['compilerOptions']) } };
 }
 
 function buildConfig(workspace: Workspace, service: ServiceConfig): Tsconfig | null {

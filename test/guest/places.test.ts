@@ -3,7 +3,8 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { findBrokerVariables } from '../../src/templates/broker-variables.js';
 import { defaultCodeStyle } from '../../src/templates/code-style.js';
 import { findOldSettings } from '../../src/templates/compiler-settings.js';
-import { relayEntry } from '../../src/templates/relay-entry.js';
+import { renderDeploymentFiles } from '../../src/templates/deployment.js';
+import { relayBuildStep, relayEntry } from '../../src/templates/relay-entry.js';
 import { renderTests } from '../../src/templates/tests.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
@@ -98,6 +99,35 @@ describe("the relay's entry", () => {
     ],
   ])('is a file that the build makes: %#', (service, files, folder) => {
     expect(relayEntry(project(files), service)).toBe(`${folder}/relay/main.js`);
+  });
+
+  it.each([
+    [{ webpack: true }, /'nest build store --tsc'.*service$/],
+    [{ builder: 'webpack', deleteOutDir: true }, /'nest build store --tsc --builder tsc'.*deleteOutDir/],
+  ])('is built by Nest without webpack: %j', (compilerOptions, step) => {
+    const cli = { compilerOptions, projects: { store: { root: depot.root } } };
+    expect(relayBuildStep(project({ ...nest, 'nest-cli.json': cli }), depot)).toMatch(step);
+  });
+
+  it.each([
+    [nest, 'apps/depot/deploy'],
+    [{ 'apps/depot/package.json': {} }, 'deploy'],
+  ])('has the same working directory as the purge: %#', (files, folder) => {
+    const unit = renderDeploymentFiles(project(files), depot).find(({ file }) => file.endsWith('purge.service'));
+    expect(unit?.content).toContain(`/bin/sh ${folder}/outbox-purge.sh`);
+  });
+});
+
+describe('the outbox folder', () => {
+  it.each([
+    ['-r dotenv/config', {}, 'lib/outbox'],
+    ['--require ./tools/trace.js --inspect', { 'tools/trace.js': '' }, 'lib/outbox'],
+    ['--require ./tools/trace.js', { 'tools/trace.js': '', 'tools/outbox/.generated.json': {} }, 'tools/outbox'],
+    ['-r dotenv/config', { 'outbox/index.js': '' }, 'outbox'],
+  ])('is beside the file that starts after %s, unless it exists: %#', (flags, files, outbox) => {
+    const manifest = { dependencies: { pg: '8', amqplib: '0.10' }, scripts: { start: `node ${flags} lib/server.js` } };
+    const workspace = project({ 'package.json': manifest, 'lib/server.js': '', ...files });
+    expect(detectServices(workspace)).toMatchObject([{ outbox }]);
   });
 });
 

@@ -21,7 +21,7 @@ import { linesOfPublishers, withLines, withPublishers } from '../../templates/ow
 import { adapt, renderRoutesFile, renderWithImports } from '../../templates/place.js';
 import { relayFrame, renderRelayFiles } from '../../templates/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
-import { isBundled, relayEntry } from '../../templates/relay-entry.js';
+import { relayBuildStep } from '../../templates/relay-entry.js';
 import { findParts, relayParts } from '../../templates/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../../templates/relay-units.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
@@ -202,7 +202,8 @@ export async function generateRelay(
       settings: settingsIn(extended ?? first),
       missing: [...new Set(needed)].filter((name) => !packages.has(name)),
       isEmpty: routes.length === 0,
-      unbuilt: isBundled(workspace, service) ? relayEntry(workspace, service) : null,
+      build: relayBuildStep(workspace, service),
+      checkedRuntime: hasOutboxCheck(known?.files.keys()) ? service.runtime : undefined,
       leader,
       variable: opensDatabase ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
@@ -226,7 +227,8 @@ function stepsFor({
   settings,
   missing,
   isEmpty,
-  unbuilt,
+  build,
+  checkedRuntime,
   leader,
   variable,
   appModule,
@@ -234,19 +236,16 @@ function stepsFor({
   readonly settings: readonly string[];
   readonly missing: readonly string[];
   readonly isEmpty: boolean;
-  /** The file that the units start, if the build does not make it. */
-  readonly unbuilt: string | null;
+  readonly build: string | null;
+  /** The folder of the run time, if it has the check. */
+  readonly checkedRuntime: string | undefined;
   readonly leader: LeaderServer | undefined;
   readonly variable: string | null;
   readonly appModule: AppModule | null;
 }): readonly string[] {
   return [
     ...(isEmpty ? ['say in routes.ts where each type of message goes'] : []),
-    ...(unbuilt === null
-      ? []
-      : [
-          `add relay/main.ts to webpack's entries, or build with tsc: the units start ${unbuilt}, and 'nest build' bundles only the service`,
-        ]),
+    ...(build === null ? [] : [build]),
     ...(missing.length > 0 ? [`add what the relay works with to the dependencies: ${missing.join(', ')}`] : []),
     ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
     ...(appModule === null
@@ -260,6 +259,9 @@ function stepsFor({
     ...(leader === undefined
       ? []
       : [`set OUTBOX_LEADER=${leader}, and OUTBOX_LEADER_URL to its address, for every relay`]),
+    ...(checkedRuntime === undefined
+      ? []
+      : [`test commit, rollback and relay on your database: ${checkedRuntime}/README.md has the command`]),
   ];
 }
 
