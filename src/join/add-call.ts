@@ -57,7 +57,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
   );
   const metadata = imports?.parent;
-  const provider = `{ provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
+  const provider = `/* Lets queries join the outbox's transaction. */ { provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
   edits.need(file, token.text.replace(/\(.*/, ''), token.package);
   if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
     // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.

@@ -40,7 +40,11 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
         { cwd, out },
         options,
         before === after ? [] : [{ file, before, after }],
-        ciSummary(file, provider),
+        ciSummary(
+          file,
+          provider,
+          warnings.map(({ message }) => message),
+        ),
       );
   if (options.format === 'json')
     out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...warnings] }, null, 2));

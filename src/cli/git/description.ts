@@ -25,6 +25,14 @@ export function oneLine(text: string): string {
   return escapeControlCharacters(text.replace(/\s*[\r\n]\s*/g, ' '));
 }
 
+/** For a sentence that may contain the user's text: only plain words stay unquoted. */
+export function quoteProse(text: string, quote: Quote): string {
+  return oneLine(text).replace(/('[^']+'|\S+?)([.,:;]?)(?=\s|$)/g, (whole, word: string, end: string) => {
+    if (/^[a-z]+(?:['-][a-z]+)*$/i.test(word) || quote(word) === word) return whole;
+    return quote(word.replace(/^'(.+)'$/, '$1')) + end;
+  });
+}
+
 export function commitMessage({ subject, sections }: Description): string {
   const parts = filled(sections(oneLine)).map(({ title, lines, block = [] }) =>
     [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`.trimEnd())].join('\n'),

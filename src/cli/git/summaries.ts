@@ -1,6 +1,6 @@
 import type { CutOverResult } from '../../schema/operations/cut-over.js';
 import { version } from '../../workspace/package.js';
-import type { Description, Quote } from './description.js';
+import { quoteProse, type Description, type Quote } from './description.js';
 
 // The descriptions of the commands that do not rewrite a handler or subscriber.
 
@@ -30,15 +30,16 @@ export function baselineSummary(accepted: string): Description {
   ]);
 }
 
-export function ciSummary(file: string, provider: string): Description {
+export function ciSummary(file: string, provider: string, warnings: readonly string[]): Description {
   const description = summary('outbox: run outboxify check in CI', 'ci', (quote) => [
     `${quote(file)} runs ${quote('outboxify check')}.`,
     ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
     'Merge the baseline first: the job uses the one on the target branch.',
+    ...warnings.map((warning) => quoteProse(warning, quote)),
   ]);
   return {
     ...description,
-    toDo: provider === 'gitlab' ? [`Add to .gitlab-ci.yml: include: [{ local: ${file} }]`] : [],
+    toDo: [...warnings, ...(provider === 'gitlab' ? [`Add to .gitlab-ci.yml: include: [{ local: ${file} }]`] : [])],
   };
 }
 

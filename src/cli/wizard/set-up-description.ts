@@ -4,7 +4,7 @@ import { count } from '../../report/figures.js';
 import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
-import type { Description, Quote, Section } from '../git/description.js';
+import { quoteProse, type Description, type Quote, type Section } from '../git/description.js';
 import { setUpSubject } from '../git/summaries.js';
 
 /** What the commands of one set-up have done together. */
@@ -17,6 +17,8 @@ export interface SetUp {
   readonly notes: readonly string[];
 }
 
+const REASON_CODE = /^ *[a-z]+(?:-[a-z]+)+ {2}/gm;
+const JOIN = /\bjoinPool\(|useFactory: joinPool\b/;
 const RECORD = /(?:^|\/)(?:\.generated\.json$|\.outboxify\/)/;
 
 /** `base` is the branch of outboxify that it builds on. */
@@ -28,9 +30,9 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
     branch,
     sections: (quote) => [
       { title: 'Before you merge', lines: base === null ? [] : [`Built on ${quote(base)}. Merge that branch first.`] },
-      { title: 'What changes', lines: [purpose], block: setUp.titles },
+      { title: 'What changes', lines: [purpose, ...describeJoins(setUp, quote)], block: setUp.titles },
       ...fileSections(setUp, quote),
-      { title: 'Notes', lines: setUp.notes.map(quote) },
+      { title: 'Notes', lines: setUp.notes.map((note) => quoteProse(note.replace(REASON_CODE, ''), quote)) },
     ],
   };
 }
@@ -41,6 +43,16 @@ export function summariseSetUp(setUp: SetUp): string {
     .filter(({ lines }) => lines.length > 0)
     .flatMap(({ title, lines }) => [`${title}:`, ...lines.map((line) => `  ${line}`)])
     .join('\n');
+}
+
+function describeJoins({ services, changes }: SetUp, quote: Quote): readonly string[] {
+  return changes
+    .filter(({ file }) => !RECORD.test(file) && !services.some((service) => isRuntimeFile(service, file)))
+    .filter(({ before, after }) => before !== null && !JOIN.test(before) && JOIN.test(after ?? ''))
+    .map(
+      ({ file }) =>
+        `${quote(file)} now passes the database client to ${quote('joinPool')}, so that queries below a rewritten handler take part in its transaction. This hooks members of the ORM or driver, which may be private: test again when you upgrade it.`,
+    );
 }
 
 function fileSections({ services, changes }: SetUp, quote: Quote): readonly Section[] {
@@ -54,7 +66,7 @@ function fileSections({ services, changes }: SetUp, quote: Quote): readonly Sect
     const inside = runtime.filter(({ file }) => isInFolder(file, folder));
     return inside.length === 0
       ? []
-      : `${quote(`${folder}/`)}: the run time, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; ${quote('outboxify update')} replaces it whole.`;
+      : `${quote(`${folder}/`)}: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the run time' : 'additions to the run time'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; ${quote('outboxify update')} replaces it whole.`;
   });
   const ofRecords =
     records.length === 0 ? [] : [`${records.map(({ file }) => quote(file)).join(', ')}: only outboxify reads these.`];
