@@ -39,7 +39,7 @@ const examples = {
 const kinds = {
   'run time': /[/-]runtime\//i,
   records: /^\.outboxify\/|(?:outboxify|\.generated)\.json$/,
-  schema: /migrations\/|\.entity\.ts$|\.prisma$/,
+  schema: /migrations\/|\/Entity\/|\.entity\.ts$|\.prisma$/,
   deploy: /(?:^|\/)deploy\//,
   team: /outbox/i,
   edits: /./,
