@@ -57,7 +57,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
   );
   const metadata = imports?.parent;
-  const provider = `/* Lets queries join the outbox's transaction. */ { provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
+  const provider = `{ provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
   edits.need(file, token.text.replace(/\(.*/, ''), token.package);
   if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
     // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.
@@ -69,9 +69,15 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   }
   const gapBefore = (node: ts.Node): string =>
     text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
+  const commentAt = (node: ts.Node): string =>
+    gapBefore(node) === ' ' ? '' : `// OUTBOX_POOL lets queries join the outbox's transaction.${gapBefore(node)}`;
   const providers = metadata.properties.find((each) => keyOf(each) === 'providers');
   const list = providers !== undefined && ts.isPropertyAssignment(providers) ? providers.initializer : undefined;
-  if (providers === undefined) return edits.insert(file, imports.end, `,${gapBefore(imports)}providers: [${provider}]`);
+  if (providers === undefined)
+    return edits.insert(file, imports.end, `,${gapBefore(imports)}${commentAt(imports)}providers: [${provider}]`);
+  // A comment that is there may be a linter's directive for the next line.
+  const start = ts.getLeadingCommentRanges(text, providers.pos)?.[0]?.pos ?? providers.getStart();
+  edits.insert(file, start, commentAt(providers));
   if (list === undefined) return edits.insert(file, providers.end, `: [...providers, ${provider}]`);
   if (!ts.isArrayLiteralExpression(list))
     return edits.replace(file, { start: list.getStart(), end: list.end }, `[...${list.getText()}, ${provider}]`);

@@ -37,6 +37,9 @@ export interface Prepared {
   readonly typesChecked: boolean;
 }
 
+const NEEDS_MANAGER =
+  "The handler now opens a transaction and writes through its manager, so a unit test with mocked repositories fails. '--form captured' keeps such tests working.";
+
 /** Plans and proves the rewrite of a handler. Writes nothing. */
 export async function prepareRewrite(
   input: RewriteInput,
@@ -49,7 +52,11 @@ export async function prepareRewrite(
   if (to !== 'dual-publish' || prepared.changes.length === 0 || isPhp(file)) return prepared;
   return {
     ...prepared,
-    followUps: [...prepared.followUps, ...noteExactAssertions(findings, contextFor(input, file, wishes))],
+    followUps: [
+      ...prepared.followUps,
+      ...(prepared.codemod === 'dual-publish-direct' ? [NEEDS_MANAGER] : []),
+      ...noteExactAssertions(findings, contextFor(input, file, wishes)),
+    ],
   };
 }
 

@@ -101,12 +101,12 @@ describe('the first set-up', () => {
     [
       ['typeorm', '@nestjs/typeorm', 'pg'],
       nest('TypeOrmModule', '@nestjs/typeorm', '  providers: [Orders],\n'),
-      "providers: [Orders, /* Lets queries join the outbox's transaction. */ { provide: 'OUTBOX_POOL', inject: [getDataSourceToken()], useFactory: joinPool }]",
+      "providers: [Orders, { provide: 'OUTBOX_POOL', inject: [getDataSourceToken()], useFactory: joinPool }]",
     ],
     [
       ['mongoose', '@nestjs/mongoose'],
       nest('MongooseModule', '@nestjs/mongoose'),
-      "\n  providers: [/* Lets queries join the outbox's transaction. */ { provide: 'OUTBOX_POOL', inject: [getConnectionToken()], useFactory: joinPool }],\n})",
+      "\n  // OUTBOX_POOL lets queries join the outbox's transaction.\n  providers: [{ provide: 'OUTBOX_POOL', inject: [getConnectionToken()], useFactory: joinPool }],\n})",
     ],
   ])('joins the pool of %j: %#', async (packages, source, joined) => {
     const { setUp, read } = project(packages, { 'src/db.ts': `${source}\n` });
