@@ -104,7 +104,10 @@ export function exportedStems(workspace: Workspace, service: ServiceConfig): rea
   });
 }
 
-/** A route that imports application code stays out of the entry: that code may import the entry, which would be a cycle. */
+/**
+ * A route that imports application code stays out of the entry: that code may import the entry, which would be a cycle.
+ * So does one whose `findClient` throws until the team fills it in.
+ */
 export function canExportRoute(text: string): boolean {
-  return !/^import (?!type )|\brequire\(/m.test(text);
+  return !/^import (?!type )|\brequire\(|\bthrow /m.test(text);
 }

@@ -176,6 +176,7 @@ abstract class Ground extends Desk { constructor(given: ClientProxy) { super(0, 
   const { questions } = await run('rewrite', 'Loans.unknown', '--to', 'dual-publish');
   await rewrite('Loans.unknown', '--answer', `${questions[0].id}=by-hand`);
   expect(read('src/outbox/routes/u.ts')).toMatch(/findClient: \(\) => \{\s+throw new Error\('Fill in/);
+  expect(read('src/outbox/index.ts')).not.toContain("routes/u'");
 });
 
 test('both versions of the AWS SDK are captured, also with the input or the command in a variable', async () => {

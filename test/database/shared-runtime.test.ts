@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
+import { existsSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { readTree } from '../codemods/harness.js';
@@ -44,6 +44,7 @@ const monorepo = (files = {}) =>
   temporaryProject({
     'package.json': JSON.stringify({ name: 'shop', workspaces: ['services/*', 'packages/*'] }),
     'packages/common/src/index.js': 'exports.currency = "EUR";\n',
+    'services/node_modules/kafkajs/index.js': 'exports.Kafka = class { producer = () => ({}) };',
     ...library(),
     ...service('bills'),
     ...service('orders'),
@@ -63,7 +64,6 @@ async function migrate(root) {
 async function expectAtomic(root, name) {
   if (!existsSync(path.join(root, 'node_modules'))) {
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-    mkdirSync(path.join(root, 'services/node_modules'));
     symlinkSync(path.join(root, 'packages'), path.join(root, 'services/node_modules/@shop'), 'junction');
   }
   const main = `(async () => {

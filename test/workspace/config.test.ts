@@ -169,7 +169,16 @@ test.each([
   [['knexfile.ts', 'scripts', './app/**/*'], {}, 'app/outbox'],
   [['db', 'src'], { 'db/outbox/.generated.json': '{}' }, 'db/outbox'],
 ])('with %j in tsconfig, generated code goes beside the application, or stays where it is', (include, more, outbox) => {
-  const sources = ['knexfile.ts', 'db/seed.ts', 'scripts/release.ts', outbox.startsWith('app') ? 'app/main.ts' : 'src/main.ts'];
-  const files = { ...Object.fromEntries(sources.map((file) => [file, ''])), 'tsconfig.json': JSON.stringify({ include }), ...more };
+  const sources = [
+    'knexfile.ts',
+    'db/seed.ts',
+    'scripts/release.ts',
+    outbox.startsWith('app') ? 'app/main.ts' : 'src/main.ts',
+  ];
+  const files = {
+    ...Object.fromEntries(sources.map((file) => [file, ''])),
+    'tsconfig.json': JSON.stringify({ include }),
+    ...more,
+  };
   expect(detectServices(memoryWorkspace(files))).toMatchObject([{ outbox }]);
 });
