@@ -2,7 +2,7 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile, Reason } from '../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { projectOf } from '../editing/project.js';
-import { planJoin } from '../join/plan-join.js';
+import { findUnsupported, planJoin } from '../join/plan-join.js';
 import { removeEnlist } from '../join/remove-enlist.js';
 import { renderJoinFiles } from '../templates/join.js';
 import { isJoined } from '../workspace/joins.js';
@@ -26,6 +26,8 @@ export interface Join {
   readonly code: readonly NewFile[];
   /** Why the call has to be written by hand; null if it is there after the changes. */
   readonly obstacle: string | null;
+  /** True if no call can serve the service, because it has a database for each tenant. */
+  readonly isUnsupported?: boolean;
   readonly notes?: readonly Reason[];
 }
 
@@ -39,6 +41,8 @@ export async function prepareJoin(context: Context, service: ServiceConfig, tabl
   context.out.progress('Looking for the connection pool…');
   const planned = planJoin({ ...context, analysis }, service);
   context.out.progress(null);
+  const unsupported = findUnsupported({ ...context, analysis }, service);
+  if (unsupported !== null) return { changes: [], code, obstacle: unsupported, isUnsupported: true };
   if (typeof planned === 'string') return { changes: [], code, obstacle: planned };
   const added = await formatNewChanges(
     workspace,

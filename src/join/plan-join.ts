@@ -10,13 +10,14 @@ import { Code } from '../rewrite/typescript/trace/code.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { addCall } from './add-call.js';
-import { findSites } from './sites.js';
+import { findSites, type Site } from './sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
 import { isInFolder } from '../workspace/paths.js';
 import { canImportOutbox } from '../workspace/libraries.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { findScopes } from '../rewrite/typescript/trace/other-scopes.js';
-import { choosePool } from '../rewrite/typescript/trace/pool-choice.js';
+import { choosePool, findUnjoinedReplicas } from '../rewrite/typescript/trace/pool-choice.js';
+import { findTenantDatabases } from '../rewrite/typescript/trace/tenant-pools.js';
 import { isRuntimeFile } from '../workspace/layout.js';
 
 interface Project {
@@ -48,7 +49,8 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
   const result = guarded(() => {
-    for (const site of sharing.open) {
+    const replicas = findUnjoinedReplicas(code, null).map((node): Site => ({ kind: 'value', node }));
+    for (const site of [...sharing.open, ...replicas]) {
       const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
       addCall(edits.set, site);
       edits.need(site.node, 'joinPool', isOwn && sharing.pool !== null ? 'join-shared' : 'join');
@@ -67,6 +69,11 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
     sharedPool: sharing.pool,
     notes: notesOn(code, sharing.pool),
   };
+}
+
+/** Returns why a service cannot have one outbox at all, or null. */
+export function findUnsupported(project: Project, service: ServiceConfig): string | null {
+  return findTenantDatabases(new Code({ ...contextFor(project, service.outbox, {}), service }), null);
 }
 
 function notesOn(code: Code, sharedPool: string | null): readonly Reason[] {

@@ -84,6 +84,16 @@ export const poolNotJoined: CodeRule = {
   solution: 'Run `outboxify update --join --write`.',
 };
 
+export const schemaNotNamed: CodeRule = {
+  id: 'schema-not-named',
+  title: 'A service has a schema for each tenant, and its tables are named without one',
+  severity: 'error',
+  problem:
+    "With a tenant's search path, the outbox and the inbox are not found, or a copy is found that no relay reads. It is a warning if the path still includes `public`.",
+  solution:
+    'Set `tables.schema` in `outboxify.json` to the schema that holds them, and run `outboxify update --write`.',
+};
+
 export const migrationNotRead: CodeRule = {
   id: 'migration-not-read',
   title: 'A migration of the tables that could not be read',
@@ -160,6 +170,7 @@ export const codeRules: readonly CodeRule[] = [
   publishUnresolved,
   ormNotSupported,
   poolNotJoined,
+  schemaNotNamed,
   migrationNotRead,
   indexNotSure,
   indexInTransaction,

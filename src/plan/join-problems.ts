@@ -1,30 +1,51 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import { canJoin } from '../templates/join.js';
-import { findScope, isJoined } from '../workspace/joins.js';
+import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
+import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { poolNotJoined } from './code-rules.js';
+import { poolNotJoined, schemaNotNamed, type CodeRule } from './code-rules.js';
 import type { KeyedProblem } from './ratchet.js';
 
 export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
   return `${invocation} update --join --service ${shellWord(name)} --write`;
 }
 
-/** Names a service that has scopes and could join its pool, but does not. */
+/** Names a service whose scopes miss its pool, its replicas or its tables. */
 export function joinProblems(workspace: Workspace, service: ServiceConfig): readonly KeyedProblem[] {
+  const problems: KeyedProblem[] = [];
+  const report = (
+    rule: CodeRule,
+    { file, line }: { file: string; line: number },
+    message: string,
+    fix: string,
+  ): void => {
+    const place = { object: file, file, line, key: service.root, handler: service.name };
+    problems.push({ rule: rule.id, severity: rule.severity, subject: 'code', ...place, message, fix });
+  };
   const scope = canJoin(workspace, service) && !isJoined(workspace, service) ? findScope(workspace, service) : null;
-  if (scope === null) return [];
-  return [
-    {
-      rule: poolNotJoined.id,
-      severity: poolNotJoined.severity,
-      subject: 'code',
-      object: scope.file,
-      ...scope,
-      key: service.root,
-      handler: service.name,
-      message: `'${service.name}' has scopes and no joined pool, so each query below them needs its own 'enlist'.`,
-      fix: `Run '${joinCommand(service)}' to join the pool and take those calls out.`,
-    },
-  ];
+  if (scope !== null)
+    report(
+      poolNotJoined,
+      scope,
+      `'${service.name}' has scopes and no joined pool, so each query below them needs its own 'enlist'.`,
+      `Run '${joinCommand(service)}' to join the pool and take those calls out.`,
+    );
+  const router = findUnjoinedRouter(workspace, service);
+  if (router !== null)
+    report(
+      poolNotJoined,
+      router,
+      `'${service.name}' sends reads to a replica, which cannot see the writes of a scope.`,
+      `Write 'joinPool(withReplicas(…))', and run '${invocation} update --write'.`,
+    );
+  const tables = findUnqualifiedTables(workspace, service);
+  if (tables !== null)
+    report(
+      tables.keepsPublic ? { ...schemaNotNamed, severity: 'warning' } : schemaNotNamed,
+      tables,
+      tables.message,
+      tables.fix,
+    );
+  return problems;
 }

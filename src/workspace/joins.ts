@@ -1,5 +1,5 @@
 import type { ServiceConfig } from '../core/config.js';
-import { getOrMake, oncePerObject } from '../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
 import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
@@ -11,6 +11,7 @@ type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 /** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
 const JOIN =
   /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
+const UNJOINED_ROUTER = /^(?!\s*(?:\/\/|\/?\*)).*(?<!joinPool\(\s*)\bwithReplicas\(/m;
 const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\b[wW]ith(?:Out|In)box\(/m;
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
@@ -49,6 +50,13 @@ export function findScope(workspace: Workspace, service: Service): Use | null {
   return findUse(workspace, service, SCOPE);
 }
 
+/** Returns where a service that calls `joinPool` leaves the result of Drizzle's `withReplicas` out, or null. */
+export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: ServiceConfig): Use | null => {
+  const maker = { ...service, root: sharedPoolOf(workspace, service) ?? service.root };
+  const found = service.orm === 'drizzle' ? findUse(workspace, maker, UNJOINED_ROUTER) : null;
+  return found !== null && findUse(workspace, maker, JOIN) !== null ? found : null;
+});
+
 interface Use {
   readonly file: string;
   readonly line: number;
@@ -65,7 +73,7 @@ function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Servi
     )
       continue;
     const text = workspace.read(file) ?? '';
-    const found = /joinPool|[wW]ith(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
+    const found = /joinPool|withReplicas|[wW]ith(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
     if (found !== null) return { file, line: text.slice(0, found.index + found[0].length).split('\n').length };
   }
   return null;

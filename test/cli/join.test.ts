@@ -216,3 +216,74 @@ it.each([
 ])('takes enlist out of %j', (before, after) => {
   expect(removeEnlist('src/orders.ts', before)).toBe(after);
 });
+
+describe('a service with tenants or replicas', () => {
+  const rewrite = ['rewrite', 'place', '--to', 'dual-publish', '--write'];
+  const switching = (call) => `${pool}export const enter = (client, tenant) => client.${call};\n`;
+  const codesOf = ({ reasons }) => reasons.map(({ code }) => code);
+
+  it.each([
+    ['query(`SET search_path TO "${tenant}"`)', true],
+    ["query('SET search_path = ' + tenant)", true],
+    [`query("SELECT set_config('search_path', $1, false)", [tenant])`, true],
+    ["query('SET search_path TO shop, public')", false],
+    ['query(`SET search_path TO ${process.env.SCHEMA}`)', false],
+  ])('names the schema of the tables after %s: %s', async (call, isNamed) => {
+    const { run, setUp, read } = project(['pg'], { 'src/db.ts': switching(call), 'src/place.ts': handler });
+    await run('init');
+    expect(codesOf(await setUp()).includes('tenants')).toBe(isNamed);
+    expect(JSON.parse(read('outboxify.json')).tables?.schema ?? null).toBe(isNamed ? 'public' : null);
+    expect((await run(...rewrite)).outcome).toBe('written');
+  });
+
+  it('stops check and rewrite until tables that are set up already have their schema', async () => {
+    const { run, setUp, edit } = project(['pg'], { 'src/db.ts': switching('query()'), 'src/place.ts': handler });
+    await run('init');
+    await setUp();
+    edit('src/db.ts', 'query()', 'query(`SET search_path TO ${tenant}`)');
+    expect((await run('check')).problems).toContainEqual(
+      expect.objectContaining({ rule: 'schema-not-named', severity: 'error' }),
+    );
+    expect(codesOf(await run(...rewrite))).toEqual(['no-outbox']);
+    edit('outboxify.json', /^[^]*$/, (text) => JSON.stringify({ ...JSON.parse(text), tables: { schema: 'public' } }));
+    await run('update', '--write');
+    expect((await run(...rewrite)).outcome).toBe('written');
+    expect((await run('check')).problems).toEqual([]);
+  });
+
+  it.each([
+    ['database: tenant', 'id', 'refused'],
+    ['options: `-c search_path=${tenant}`', 'id', 'written'],
+    ['database: tenant', "'main'", 'written'],
+  ])('with a pool of { %s } for each %s, the set-up is %s', async (options, key, outcome) => {
+    const { setUp, run } = project(['pg'], {
+      'src/db.ts': `import { Pool } from 'pg';
+const pools = new Map<string, Pool>();
+export function pool(tenant: string): Pool {
+  if (!pools.has(tenant)) pools.set(tenant, new Pool({ ${options} }));
+  return pools.get(tenant)!;
+}
+`,
+      'src/place.ts': handler.replace('pool.query', `pool(${key}).query`),
+    });
+    expect((await setUp()).outcome).toBe(outcome);
+    expect((await setUp('--manual')).outcome).toBe('written');
+    expect((await run(...rewrite)).outcome).toBe(outcome);
+  });
+
+  it("joins Drizzle's router of replicas, and notices when that is missing", async () => {
+    const { setUp, read, edit, run } = project(['drizzle-orm', 'pg'], {
+      'src/db.ts': `import { drizzle } from 'drizzle-orm/node-postgres';
+import { withReplicas } from 'drizzle-orm/pg-core';
+const east = drizzle(process.env.EAST);
+const west = drizzle(process.env.WEST);
+export const db = withReplicas(east, [west]);
+`,
+    });
+    await setUp();
+    expect(read('src/db.ts').match(/\w+(?= = joinPool)/g)).toEqual(['east', 'db']);
+    expect((await run('check')).problems).toEqual([]);
+    edit('src/db.ts', 'joinPool(withReplicas', '(withReplicas');
+    expect((await run('check')).problems).toMatchObject([{ rule: 'pool-not-joined' }]);
+  });
+});

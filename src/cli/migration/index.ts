@@ -35,6 +35,7 @@ import { inImportedLayout } from './flat-imports.js';
 import { withJoin } from './join.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { checkSymfonyCode } from './symfony.js';
+import { planTenants } from './tenants.js';
 import { withSlots } from './route-slots.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
@@ -52,7 +53,13 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   );
   if (service.database === 'mongodb') assertForCollections(options);
   const known = tablesOf(context.config, readGenerated(context.workspace, service));
-  const flagged = flaggedTables(options, known);
+  const asked = flaggedTables(options, known);
+  const tenants = planTenants(
+    context,
+    { ...service, database: options.database ?? service.database },
+    { ...known, ...asked },
+  );
+  const flagged = { ...asked, ...tenants.tables };
   const tables = { ...known, ...flagged };
   const live =
     options.db === undefined
@@ -90,6 +97,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
       : { changes: [], followUps: [], refusals: [] };
   const refusals = [
     ...plan.refusals,
+    ...tenants.refusals,
     ...compiler.refusals,
     ...findOldDriver(context.workspace, service),
     ...findOtherKind(withChanges(context.workspace, code.changes), context.config.services, {
@@ -141,15 +149,16 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
                 notes: compiler.followUps.map(({ message }) => message),
                 runtime: plan.code.length > 0 ? service.runtime : undefined,
               }),
-              [...plan.followUps, ...symfony.followUps],
+              [...plan.followUps, ...tenants.followUps, ...symfony.followUps],
             ),
           )),
           reasons: [
             ...compiler.followUps,
             ...plan.followUps,
+            ...tenants.followUps,
             ...symfony.followUps,
             ...code.reasons,
-            ...ownSchema(flagged),
+            ...ownSchema(asked),
             ...kept.followUps,
           ],
         };

@@ -9,7 +9,7 @@ import { isRuntimeFile } from '../../workspace/layout.js';
 /** The first set-up of a service joins its pool, unless the service is to use the explicit form. */
 export async function withJoin(
   { out }: Pick<CommandContext, 'out'>,
-  { workspace, config, service: given, role }: MigrationRequest,
+  { workspace, config, service: given, role, isManual }: MigrationRequest,
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
   const service = { ...given, database: plan.database };
@@ -20,7 +20,11 @@ export async function withJoin(
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));
   const context = { workspace: withChanges(workspace, edited), config, out };
-  const { changes, code, obstacle, notes = [] } = await prepareJoin(context, service, config.tables);
+  const { changes, code, obstacle, notes = [], isUnsupported } = await prepareJoin(context, service, config.tables);
+  if (isUnsupported === true)
+    return isManual === true
+      ? plan
+      : { ...plan, refusals: [{ code: 'several-data-sources', message: obstacle ?? '' }] };
   const more = code.filter(({ file }) => !generated.has(file));
   const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
   if (obstacle !== null || taken !== undefined) {

@@ -63,7 +63,9 @@ export const prismaTool: MigrationTool = {
       schema === undefined || other !== undefined ? notOne(project, [schema, other]) : cannotSay(schema, table);
     if (schema === undefined || refusal !== null)
       return { refusals: refusal === null ? [] : [refusal], changes: [], followUps: [] };
-    return addModel(schema, { ...table, spec: asPrismaHasIt(table.spec) }, files.length > 0);
+    // Without a list of schemas, a model cannot name one.
+    const options = schema.schemas === null ? { ...table.options, schema: null } : table.options;
+    return addModel(schema, { ...table, options, spec: asPrismaHasIt(table.spec) }, files.length > 0);
   },
 };
 
@@ -157,7 +159,7 @@ function cannotSay(
       code: 'no-schemas',
       message: `Prisma knows no schemas on ${dialect}: take 'tables.schema' out of outboxify.json.`,
     };
-  if (schema !== null && schemas?.includes(schema) !== true)
+  if (schema !== null && !(schemas ?? ['public']).includes(schema))
     return {
       code: 'schema-not-listed',
       message: `Prisma leaves the schema '${schema}' alone until the datasource of '${main.file}' lists it: schemas = ["public", "${schema}"].`,

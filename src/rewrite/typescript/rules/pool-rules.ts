@@ -6,13 +6,16 @@ import { findScopes, pathsTo } from '../trace/other-scopes.js';
 import { choosePool, isPassedToJoin, namesReplica } from '../trace/pool-choice.js';
 import type { PoolInstance } from '../trace/pool-instances.js';
 import { isInSources, oncePerService } from '../trace/sources.js';
+import { findTenantDatabases } from '../trace/tenant-pools.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
 import { findRunners } from '../trace/peers.js';
 import { questionId } from '../../engine/verdict.js';
 import { applicationRoots } from '../../../workspace/services.js';
+import { findUnjoinedRouter } from '../../../workspace/joins.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
+import { findUnqualifiedTables } from '../../../workspace/tenants.js';
 import { filesIn } from '../../../workspace/workspace.js';
 
 /** Whether the source shows that all these queries use the joined pool. */
@@ -105,5 +108,22 @@ export function checkRunners({ code, verdict }: PlanState): void {
           text: `${needs} Without the tables every call fails, and without the relay no stored event is sent.`,
         },
       ],
+    );
+}
+
+export function checkTenants({ code, verdict }: PlanState): void {
+  const databases = findTenantDatabases(code, null);
+  if (databases !== null) verdict.refuse('several-data-sources', databases);
+  const tables = findUnqualifiedTables(code.context.workspace, code.context.service);
+  if (tables?.keepsPublic === true) verdict.notes.add(`${tables.message} ${tables.fix}`);
+  else if (tables !== null) verdict.refuse('no-outbox', `${tables.message} ${tables.fix}`);
+}
+
+export function checkReplicas({ code, verdict }: PlanState): void {
+  const found = findUnjoinedRouter(code.context.workspace, code.context.service);
+  if (found !== null)
+    verdict.refuse(
+      'several-data-sources',
+      `${found.file}:${found.line} sends reads to a replica, which cannot see the writes of a scope. Write 'joinPool(withReplicas(…))' there, and run 'outboxify update --write'.`,
     );
 }

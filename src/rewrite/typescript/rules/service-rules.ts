@@ -18,7 +18,7 @@ import { questionId, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
-import { areOnJoinedPool, checkForeignScopes, checkRunners } from './pool-rules.js';
+import { areOnJoinedPool, checkForeignScopes, checkReplicas, checkRunners, checkTenants } from './pool-rules.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
 import { hasTableCode } from '../../../templates/table-code.js';
 
@@ -26,6 +26,8 @@ import { hasTableCode } from '../../../templates/table-code.js';
 export function checkService(given: PlanState): void {
   checkForeignScopes(given);
   checkRunners(given);
+  checkTenants(given);
+  checkReplicas(given);
   // The library that makes the pool also has its settings, models and hooks.
   const isShared = sharedPoolOf(given.code.context.workspace, given.code.context.service) !== null;
   const state = isShared ? { ...given, code: given.code.withLibraries() } : given;

@@ -3,7 +3,7 @@ import { enclosingFunction, findIn } from '../../../editing/ast.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
-import { bare, keyOf, originOf } from './origins.js';
+import { bare, keyOf, originOf, packageExportOf } from './origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
 import { hasOwnName, nameOf, tokenOf } from './pool-makers.js';
 import { baseOf, countInstances, countRuns, findsRepeats, isRepeated } from './pools.js';
@@ -55,7 +55,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
   const preferences: readonly ((each: PoolInstance) => boolean)[] = [
     (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
-    ({ name, lifetime }) => lifetime !== 'call' && !namesReplica(name),
+    (each) => each.lifetime !== 'call' && !namesReplica(each.name) && !isRoutedReplica(code, each),
     (each) => written.includes(each),
     ({ name, maker }) => !SIDE.test(wordsOf(name)) && !hasOwnName(maker),
     ({ maker }) => tokenOf(code, maker) !== null,
@@ -81,6 +81,32 @@ const choose = oncePerService((code, _: null): PoolChoice => {
   const hasRival = others.some(({ name, lifetime }) => lifetime === 'process' && USUAL.test(wordsOf(name)));
   return { chosen, others, hasRival, isSingle, isProven: chosen.some(isUsed) };
 });
+
+/** The calls that route reads to replicas: Drizzle's, and that of Prisma's extension. */
+const findRouters = oncePerService((code, _: null) =>
+  findInSources(code.withLibraries(), /(?:with|read)Replicas/, ts.isCallExpression).filter(({ expression }) => {
+    const found = ts.isIdentifier(expression) ? packageExportOf(code, expression) : null;
+    return (
+      found !== null &&
+      /^drizzle-orm\/.*:withReplicas$|^@prisma\/.*:readReplicas$/.test(`${found.module}:${found.name}`)
+    );
+  }),
+);
+
+/** Returns the calls of Drizzle's `withReplicas` whose result is not passed to `joinPool`. */
+export const findUnjoinedReplicas = oncePerService((code, _: null) =>
+  findRouters(code, null).filter((call) => call.arguments.length > 1 && !isJoinedAt(call)),
+);
+
+/** True for a replica that the run time bypasses once a scope has written. */
+export function isRoutedReplica(code: Code, { at, name }: PoolInstance): boolean {
+  return findRouters(code, null).some(
+    ({ arguments: [first, replicas = first] }) =>
+      replicas !== undefined &&
+      fileOf(replicas) === fileOf(at) &&
+      findIn(replicas, (node) => node === at || node.getText() === name) !== undefined,
+  );
+}
 
 /** A client class of which the service makes several objects, each with its own address. */
 function hasManyObjects(code: Code, node: ts.Node): boolean {

@@ -1,0 +1,46 @@
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { readGenerated } from '../../workspace/generated.js';
+import { resolveServices } from '../../workspace/services.js';
+import { findTenantSwitches } from '../../workspace/tenants.js';
+import type { CommandContext } from '../context.js';
+
+interface TenantPlan {
+  /** What the set-up chooses because no flag or configuration has. */
+  readonly tables: Partial<TablesConfig>;
+  readonly refusals: readonly Reason[];
+  readonly followUps: readonly Reason[];
+}
+
+/** Returns what the set-up of a table needs in a service that switches its connections between tenants. */
+export function planTenants(
+  { workspace, config }: CommandContext,
+  service: ServiceConfig,
+  given: TablesConfig,
+): TenantPlan {
+  const [schema, role] = ['schema', 'role'].map((kind) => {
+    const found = findTenantSwitches(workspace, service).find((each) => each.kind === kind);
+    return found && `${found.file}:${found.line}`;
+  });
+  const followUps: Reason[] = [];
+  if (role !== undefined)
+    followUps.push({
+      code: 'tenants',
+      message: `${role} switches the database role. Grant each such role SELECT, INSERT, UPDATE and DELETE on the new table: a handler that runs as that role can fail without them.`,
+    });
+  if (schema === undefined) return { tables: {}, refusals: [], followUps };
+  const name = given.schema ?? 'public';
+  followUps.push({
+    code: 'tenants',
+    message: `${schema} switches to a tenant's schema, so all tenants share one table in '${name}'. Run this migration once, not for each tenant.`,
+  });
+  if (given.schema !== null) return { tables: {}, refusals: [], followUps };
+  // `tables` holds for every service, and a table that exists may be in any schema.
+  const others = resolveServices(workspace, config).filter((each) => each.name !== service.name);
+  const canChoose = [service, ...others].every(
+    (each) => (each.database ?? 'postgresql') === 'postgresql' && readGenerated(workspace, each) === null,
+  );
+  if (canChoose) return { tables: { schema: name }, refusals: [], followUps };
+  const message = `${schema} switches to a tenant's schema or database, where the table would not be found. Set 'tables.schema' in outboxify.json to the one that holds it for all tenants.`;
+  return { tables: {}, refusals: [{ code: 'schema-needed', message }], followUps: [] };
+}

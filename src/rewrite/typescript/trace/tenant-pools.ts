@@ -1,0 +1,72 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isAssignment, isInside, walk } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import { keyOf } from './origins.js';
+import { choosePool } from './pool-choice.js';
+import type { PoolInstance } from './pool-instances.js';
+import { oncePerService } from './sources.js';
+import { describe } from './trace.js';
+
+/** Options that can differ between pools of one database. */
+const SAME_DATABASE = /^(?:options|searchPath|search_path|schema|name|application_name|max|min|log\w*)$/;
+
+/** Returns why a service cannot have one outbox, if it writes to a database for each tenant. */
+export const findTenantDatabases = oncePerService((code: Code, _: null): string | null => {
+  const { chosen, others } = choosePool(code);
+  const pools = chosen.length > 0 ? chosen : others;
+  const [first] = pools;
+  if (first === undefined || !pools.every((each) => isPerTenant(code, each))) return null;
+  return `${describe(first.maker)} makes a pool for each tenant's database. Each would need its own tables and relay, and the events of a tenant without them would never be sent. Run 'outboxify migration outbox --manual', store the events by hand, and run a relay for each database.`;
+});
+
+function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
+  return (
+    ts.isCallOrNewExpression(maker) && variesInAddress(maker) && [maker, at].some((node) => isKeptByKey(code, node))
+  );
+}
+
+function variesInAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
+  const fn = enclosingFunction(maker);
+  let varies = false;
+  for (const argument of maker.arguments ?? [])
+    walk(argument, (node) => {
+      if (ts.isObjectLiteralElementLike(node) && SAME_DATABASE.test(keyOf(node))) return false;
+      const isKey = ts.isPropertyAssignment(node.parent) && node.parent.name === node;
+      const declaration = ts.isIdentifier(node) && !isKey ? findVariable(node, node.text) : null;
+      varies ||= declaration !== null && fn !== null && isInside(declaration, fn);
+      return true;
+    });
+  return varies;
+}
+
+/** True if the function around a pool puts it into a map under a key that the source does not fix. */
+function isKeptByKey(code: Code, pool: ts.Node): boolean {
+  const fn = enclosingFunction(pool);
+  if (fn === null) return false;
+  const holder = ts.findAncestor(pool, (node) => ts.isVariableDeclaration(node) || ts.isBinaryExpression(node));
+  const name = holder?.getChildAt(0).getText();
+  const keeps = (key: ts.Node | undefined, value: ts.Node | undefined): boolean =>
+    key !== undefined &&
+    value !== undefined &&
+    !isConstant(key) &&
+    findIn(value.parent, (node) => isInside(node, value) && (node === pool || node.getText() === name)) !== undefined;
+  const store = findIn(fn, (node) =>
+    ts.isCallExpression(node)
+      ? node.expression.getText().endsWith('.set') && keeps(node.arguments[0], node.arguments[1])
+      : ts.isBinaryExpression(node) &&
+        isAssignment(node) &&
+        ts.isElementAccessExpression(node.left) &&
+        keeps(node.left.argumentExpression, node.right),
+  );
+  const callers = store === undefined ? [] : code.callersOf(fn);
+  const isFixed =
+    fn.parameters.length > 0 && callers.length > 0 && callers.every((call) => call.arguments.every(isConstant));
+  return store !== undefined && !isFixed;
+}
+
+function isConstant(node: ts.Node): boolean {
+  if (ts.isStringLiteralLike(node) || /^(?:process\.env|env|config|[A-Z]\w*)\b/.test(node.getText())) return true;
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  return declaration !== null && enclosingFunction(declaration) === null;
+}
