@@ -1,5 +1,7 @@
 import { vi } from 'vitest';
+import { forgetRuntimes } from './new-process.js';
 
 // The core tests share their workers, so that the build and the compiler load once. This runs before each test file, which
 // then gets its own copies of the test helpers, with their state and their `afterAll`.
 vi.resetModules();
+forgetRuntimes();

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { startAws } from './aws.mjs';
 import { findConnect, startConnect } from './connect.mjs';
+import { findDataLayers } from './data-layers.mjs';
 import { startEtcd } from './etcd.mjs';
 import { findJest } from './jest.mjs';
 import { sharedKafka, startKafka, startKafkaCluster } from './kafka.mjs';
@@ -55,6 +56,7 @@ export async function keep({ attached, onAddress }) {
     'POST /mysql': async () => ({ url: (await once('mysql', startMysql)).url }),
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
+    'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),

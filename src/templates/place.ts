@@ -5,6 +5,7 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
 import { defaultTables, withOwnColumns } from '../schema/tables.js';
+import { sharesRuntime } from '../workspace/layout.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
 import { downlevel, importDriverTypes, importGlobals } from './downlevel.js';
@@ -55,6 +56,7 @@ const inboxScopeFiles = [
   'integration-event.ts',
   'legacy-send.ts',
   'note-rows.ts',
+  'process-wide.ts',
   'run.ts',
   'scope-metrics.ts',
   'scope-reports.ts',
@@ -160,8 +162,17 @@ export function placeTemplate(
   const own = service.runtime === undefined ? text : splitTemplate(target, text);
   return {
     file: path.posix.join(service.outbox, target),
-    content: adapt(withDatabaseVariable(fillTables(withFileNames(own, style), tables), service), style),
+    content: adapt(
+      withDatabaseVariable(fillTables(withFileNames(withRuntimeName(own, service), style), tables), service),
+      style,
+    ),
   };
+}
+
+/** Copies of one run time share their state by this name. */
+function withRuntimeName(text: string, service: ServiceConfig): string {
+  const name = `${sharesRuntime(service) ? service.runtime : service.name}:${service.orm}`;
+  return text.replace('example-runtime', name.replace(/[^\p{L}\d@/.:-]/gu, '_'));
 }
 
 /** Table names are validated and quoted, and hold no single quote: they fit into a single-quoted TypeScript string. */

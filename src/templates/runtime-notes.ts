@@ -3,8 +3,8 @@ import type { NewFile } from '../core/outcome.js';
 import { joinPath } from '../workspace/paths.js';
 import { readTemplate } from './files.js';
 
-const knex = 'Knex: `client.acquireConnection` and `__knex__disposed`.';
-const mongodb = "mongodb: the prototype of `Collection`, and a collection's client.";
+const knex = 'Knex: `client.acquireConnection`, `client.pool._executeEventHandlers` and `__knex__disposed`.';
+const mongodb = "mongodb: the prototypes of `Collection` and `MongoClient`, and a collection's client.";
 const postgresJs = "Postgres.js, if you use it: a query's `handler` and `onexecute`.";
 const mysql2 = "mysql2: a cluster's `_getConnection` and a query's `onResult`.";
 
@@ -15,7 +15,7 @@ const privateMembers: Readonly<Partial<Record<OrmId, string>>> = {
   'mikro-orm': knex,
   sequelize: "Sequelize: `connectionManager` and a transaction's `connection`.",
   prisma:
-    'Prisma: `_requestHandler`, `_engine.transaction`, `_activeProvider`, `_originalClient` and `requestTransaction`.',
+    'Prisma: `_requestHandler`, `_engine.transaction`, `_activeProvider`, `_originalClient`, `_extensions` and `requestTransaction`.',
   mongoose: mongodb,
   mongodb,
 };

@@ -1,11 +1,27 @@
 import { propertyOf } from './driver-types.js';
 
+/** A deadlock or a failure to serialize: on PostgreSQL, MySQL and MariaDB, and as Prisma reports it. Messages can be translated. */
+const conflictCodes = /^(?:40P01|40001|1213|1020|P2034|TransactionWriteConflict)$/;
+const mongodbWriteConflict = 112;
+const codeFields = ['code', 'errno', 'originalCode', 'kind'];
+/** Where the ORMs keep the driver's error. */
+const causeFields = ['cause', 'original', 'driverError', 'nativeError', 'meta', 'driverAdapterError'];
+const maxDepth = 6;
+
 /** Whether the database has refused a transaction because of another one, so that a second attempt can succeed. */
 export function isConflict(error: unknown): boolean {
-  return [error, propertyOf(error, 'cause')].some(
-    (each) =>
-      propertyOf(each, 'code') === 112 ||
-      /deadlock|could not serialize|record has changed/i.test(String(propertyOf(each, 'message'))),
+  return hasConflictCode(error, 0);
+}
+
+function hasConflictCode(error: unknown, depth: number): boolean {
+  if (typeof error !== 'object' || error === null || depth > maxDepth) return false;
+  // Prisma's engine has some codes only in its message.
+  const isUnmapped = propertyOf(error, 'name') === 'PrismaClientUnknownRequestError';
+  const quoted = isUnmapped ? /Error \{ code: "?(\w+)/.exec(String(propertyOf(error, 'message')))?.[1] : undefined;
+  return (
+    propertyOf(error, 'code') === mongodbWriteConflict ||
+    [quoted, ...codeFields.map((name) => propertyOf(error, name))].some((code) => conflictCodes.test(String(code))) ||
+    causeFields.some((name) => hasConflictCode(propertyOf(error, name), depth + 1))
   );
 }
 

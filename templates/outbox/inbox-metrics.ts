@@ -1,4 +1,6 @@
-const turnedAway = new Map<string, number>();
+import { processWide } from './process-wide.js';
+
+const turnedAway = processWide('duplicates', new Map<string, number>());
 
 /** Counts what the inbox turned away. A consumer is there from its first message on: that it has no duplicates says something, too. */
 export function countDelivery(consumer: string, isFirst: boolean): void {

@@ -9,6 +9,7 @@ export function joinPool<Client>(client: Client): Client {
   if (!isJoinable(collection?.constructor.name === 'Collection', 'a MongoClient') || collection === undefined)
     return client;
   requireMember(clientOf(collection) === client, 'the client of a collection');
-  joinClients(Object.getPrototypeOf(collection) as object, (each) => each === client);
+  const prototypeOf = (each: unknown): object => Object.getPrototypeOf(each) as object;
+  joinClients({ collection: prototypeOf(collection), client: prototypeOf(client) }, (each) => each === client);
   return client;
 }

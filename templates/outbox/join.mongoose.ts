@@ -13,9 +13,11 @@ export function joinPool<Connection>(given: Connection): Connection {
   const mongoose = propertyOf(connection, 'base');
   if (!isJoinable(typeof propertyOf(mongoose, 'version') === 'string', 'Mongoose or one of its connections'))
     return given;
-  const prototype = propertyOf(propertyOf(propertyOf(mongoose, 'mongo'), 'Collection'), 'prototype');
-  requireMember(prototype !== undefined && hasMethod(connection, 'getClient'), 'mongo.Collection');
+  const prototypeOf = (name: string): object =>
+    propertyOf(propertyOf(propertyOf(mongoose, 'mongo'), name), 'prototype') as object;
+  const prototypes = { collection: prototypeOf('Collection'), client: prototypeOf('MongoClient') };
+  requireMember(prototypes.collection !== undefined && hasMethod(connection, 'getClient'), 'mongo.Collection');
   // The connection makes its client when it connects.
-  joinClients(prototype as object, (client) => client !== undefined && client === connection.getClient());
+  joinClients(prototypes, (client) => client !== undefined && client === connection.getClient());
   return given;
 }

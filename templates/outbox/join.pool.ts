@@ -1,4 +1,5 @@
 import { joinDriverPool } from './pool/client.js';
+import { joinReplicas } from './pool/drizzle-replicas.js';
 import { poolBelow } from './pool/pool.js';
 
 /**
@@ -6,6 +7,7 @@ import { poolBelow } from './pool/pool.js';
  * object of Drizzle or pg-promise. Returns its argument.
  */
 export function joinPool<Pool>(pool: Pool): Pool {
+  joinReplicas(pool);
   joinDriverPool(poolBelow(pool));
   return pool;
 }

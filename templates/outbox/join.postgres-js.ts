@@ -1,4 +1,5 @@
 import { joinDriverPool } from './pool/client.js';
+import { joinReplicas } from './pool/drizzle-replicas.js';
 import { poolBelow } from './pool/pool.js';
 import { isPostgresJs, joinPostgresJs } from './pool/postgres-js.js';
 
@@ -7,6 +8,7 @@ import { isPostgresJs, joinPostgresJs } from './pool/postgres-js.js';
  * It also takes the database object of Drizzle. Use the result: a tagged template joins only through that.
  */
 export function joinPool<Pool>(pool: Pool): Pool {
+  joinReplicas(pool);
   const below = poolBelow(pool);
   if (!isPostgresJs(below)) {
     joinDriverPool(below);

@@ -3,7 +3,7 @@ import { activate } from './pool/activate.js';
 import { currentScope, type JoinedScope } from './pool/joined-scope.js';
 import type { Lease } from './pool/lease.js';
 import { OuterTransaction } from './pool/outer-transaction.js';
-import { ignore, type Connection, type Pool, type Statement } from './pool/pool.js';
+import { ignore, joined, type Connection, type Pool, type Statement } from './pool/pool.js';
 import {
   internalsOf,
   statementOf,
@@ -12,12 +12,12 @@ import {
   type Request,
   type StartOptions,
 } from './pool/prisma-client.js';
+import { joinReplicas } from './pool/prisma-replicas.js';
+import { processWide } from './process-wide.js';
 import type { Runner } from './run.js';
 
-const joined = new WeakSet<object>();
-
 /** The first client of each database. Nest makes a client for each module that provides its class. */
-const databases: object[] = [];
+const databases = processWide<object[]>('prismaDatabases', []);
 
 /**
  * Makes every query of a Prisma client, and of its extensions, part of the `withOutbox` or `withInbox` that it runs in.
@@ -25,6 +25,7 @@ const databases: object[] = [];
  */
 export function joinPool<Client>(client: Client): Client {
   const internals = internalsOf(client);
+  if (internals !== null) joinReplicas(client, internals);
   if (internals === null || joined.has(internals._engine)) return client;
   joined.add(internals._engine);
   const database = databases.find((each) => driver.isSameDatabase?.(each, internals) === true) ?? internals;

@@ -2,7 +2,7 @@ import { hasMethod, propertyOf } from './driver-types.js';
 import { activate } from './pool/activate.js';
 import { client, joinDriverPool } from './pool/client.js';
 import { isWriting } from './pool/joined-scope.js';
-import { isJoinable, requireMember } from './pool/pool.js';
+import { isJoinable, joined, requireMember } from './pool/pool.js';
 import { joins } from './scope.js';
 
 interface Driver {
@@ -10,7 +10,6 @@ interface Driver {
   obtainSlaveConnection(): Promise<unknown>;
 }
 
-const joined = new WeakSet<object>();
 const types = { postgresql: /^(?:postgres|cockroachdb)$/, mysql: /^(?:mysql|mariadb)$/ };
 
 /** Makes every query of a TypeORM DataSource part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
@@ -22,16 +21,22 @@ export function joinPool<DataSource>(dataSource: DataSource): DataSource {
   requireMember(hasMethod(driver, 'obtainMasterConnection'), 'driver.obtainMasterConnection');
   const [master, replica] = [driver.obtainMasterConnection.bind(driver), driver.obtainSlaveConnection.bind(driver)];
   // The driver makes its pool when the data source is initialized, and again after each `destroy`.
-  driver.obtainMasterConnection = () => {
+  const joinCurrentPool = (): void => {
     const pool = propertyOf(driver, 'master') ?? propertyOf(driver, 'poolCluster') ?? propertyOf(driver, 'pool');
     if (pool !== undefined) joinDriverPool(pool);
+  };
+  joinCurrentPool();
+  driver.obtainMasterConnection = () => {
+    joinCurrentPool();
     return master();
   };
   driver.obtainSlaveConnection = () => (isWriting() ? driver.obtainMasterConnection() : replica());
   joined.add(driver);
   activate();
   // The rows are stored below TypeORM, so a relay in this process hears of them from here.
+  const wakeOthers = joins.afterStore?.bind(joins);
   joins.afterStore = () => {
+    wakeOthers?.();
     for (const subscriber of propertyOf(dataSource, 'subscribers') as readonly { afterOutboxCommit?(): void }[])
       subscriber.afterOutboxCommit?.();
   };

@@ -1,4 +1,9 @@
-const counters = new Map<string, { readonly help: string; readonly series: Map<string, number> }>();
+import { processWide } from './process-wide.js';
+
+const counters = processWide(
+  'counters',
+  new Map<string, { readonly help: string; readonly series: Map<string, number> }>(),
+);
 
 export function addToCounter(
   name: string,

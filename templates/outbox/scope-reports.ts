@@ -5,7 +5,7 @@ const earlyReasons = {
   isolation: 'a transaction in it has an isolation level or access mode of its own',
   lock: "it uses a lock of the database's session",
   session: 'a stream, cursor or LISTEN needs a connection of its own',
-  setting: 'it changes a local setting whose name cannot be read',
+  setting: 'a setting of its connection cannot be read, or was made for another borrower',
   statement: 'one of its statements cannot run in a transaction, or may end it',
   connection: 'it also uses a connection or transaction that is not its own',
   inbox: 'a handler that the subscriber calls commits before its own work has ended',

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isConflict, repeat } from './conflicts.js';
 import type { CapturedRoute } from './delivery.js';
+import { processWide } from './process-wide.js';
 import { insertRows } from './rows.js';
 import { reportUnstored } from './scope-reports.js';
 import { ScopeTransaction } from './scope-transaction.js';
@@ -102,6 +103,8 @@ export interface Scope {
   hasCommittedEarly: boolean;
   /** Set once it has committed a part of its work, which must not run twice. */
   isUnrepeatable?: boolean;
+  /** True while an inbox writes its record through the ORM. */
+  isRecording?: boolean;
   readonly pending: Set<Promise<unknown>>;
   readonly eventIds: EventIds;
   deferred: Deferred[];
@@ -125,15 +128,20 @@ export interface Queue {
   successor?: Queue;
 }
 
-export const frames = new AsyncLocalStorage<Frame>();
+export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
 
 /** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
-export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = {
-  isActive: false,
-};
+export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = processWide(
+  'joins',
+  { isActive: false },
+);
 
 /** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
-export const runtime: Record<string, unknown> = { waitFor, afterCommit, eventIds: () => openFrame()?.scope.eventIds };
+export const runtime: Record<string, unknown> = processWide('runtime', {
+  waitFor,
+  afterCommit,
+  eventIds: () => openFrame()?.scope.eventIds,
+});
 
 /** One for the process, so that with several services in it a library finds the one whose scope is running. */
 const runtimesKey = Symbol.for('outboxify.runtime.v1');

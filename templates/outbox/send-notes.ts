@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { replaceNote } from './note-rows.js';
+import { processWide } from './process-wide.js';
 
 /** What `last_error` says of a row at dual-publish. `outboxify ops cut-over` closes the sent ones and leaves the others to the relay. */
 export const notConfirmed = 'legacy publish: not confirmed';
@@ -13,7 +14,7 @@ const warningPauseMs = 60_000;
 
 /** The ids that wait, for each database whose notes are being written. */
 const queues = new Map<object, string[]>();
-const writers = new Set<Promise<void>>();
+const writers = processWide('noteWriters', new Set<Promise<void>>());
 let warnedAt = -Infinity;
 
 /** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */

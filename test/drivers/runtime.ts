@@ -14,6 +14,7 @@ import type * as Notes from '../../templates/outbox/send-notes.js';
 import type * as Inbox from '../../templates/outbox/with-inbox.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
+import { forgetRuntimes } from '../new-process.js';
 import { transpile } from '../transpile.js';
 
 export const repository = fileURLToPath(new URL('../..', import.meta.url));
@@ -83,6 +84,7 @@ export function placeRuntime(
     compiled.set(content, compiled.get(content) ?? inLanguage([{ file, content }], style)[0]?.content ?? '');
     writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), compiled.get(content) ?? '');
   }
+  forgetRuntimes();
   const load = createRequire(path.join(folder, 'package.json'));
   return {
     ...load('./scope.js'),

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { generateClient } from '../drivers/prisma-client.js';
+import { forgetRuntimes } from '../new-process.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
 import type { Row, TestDatabase } from '../drivers/server.js';
 import type { Program } from './grammar.js';
@@ -104,6 +105,7 @@ export async function createHost(
       specifier.startsWith('.')
         ? loadModule(files, path.posix.join(file, '..', specifier.replace(/\.js$/, '')), own)
         : loadPackage(specifier);
+    if (name.endsWith('/process-wide')) forgetRuntimes();
     const scope = { module, exports: module.exports, require, ...globals };
     compileFunction(file.endsWith('.ts') ? toCommonJs(text) : text, Object.keys(scope), { filename: file })(
       ...Object.values(scope),

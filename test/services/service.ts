@@ -36,6 +36,7 @@ export async function service(
     | 'kafka'
     | 'kafka-javascript'
     | 'prisma'
+    | 'data-layers'
     | 'redis'
     | 'nats'
     | 'aws'

@@ -79,6 +79,7 @@ const notJoined = new Error('The pool of the inbox is not joined.');
 
 /** Not every ORM shows its pool, so this looks at where the write has gone, before that commits. */
 async function throughOrm(owner: object, write: Write, scope: Scope): Promise<boolean> {
+  scope.isRecording = true;
   try {
     await driver.transaction(owner, async (transaction) => {
       await write(transaction);
@@ -88,5 +89,7 @@ async function throughOrm(owner: object, write: Write, scope: Scope): Promise<bo
   } catch (error) {
     if (error === notJoined) return false;
     throw error;
+  } finally {
+    scope.isRecording = false;
   }
 }

@@ -2,7 +2,8 @@ import { EventEmitter } from 'node:events';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { bindToScope } from '../scope.js';
 import { activate } from './activate.js';
-import { Answer, isJoinable, requireMember } from './pool.js';
+import { checkEarlierWrapper } from './checkout.js';
+import { ignore, isAnswer, isJoinable, joined, requireMember } from './pool.js';
 import { bindCallback, overlay, releaseStandIn, SqlPool, type Client, type Route } from './sql-pool.js';
 import { classify } from './statements.js';
 
@@ -10,6 +11,9 @@ import { classify } from './statements.js';
 export interface Raw {
   query(...args: unknown[]): unknown;
   execute?(...args: unknown[]): unknown;
+  prepare?(query: unknown, callback: Callback): unknown;
+  changeUser?(...args: unknown[]): unknown;
+  reset?(...args: unknown[]): unknown;
   release?(): void;
   destroy?(): void;
 }
@@ -21,6 +25,7 @@ type OnConnection = (error: unknown, connection?: Raw) => void;
 interface DriverPool {
   getConnection(callback: OnConnection): void;
   releaseConnection(connection: Raw): void;
+  emit?(event: string, connection: Raw): unknown;
 }
 
 /** What `query` of a pool hands to its connection. mysql2 and mysql name the callback differently. */
@@ -43,6 +48,13 @@ export const client: Client<Raw> = {
     for (const name of methods)
       raw[name] = (...args) =>
         watch.passes(textOf(args[0])) ? plain[name]?.(...bindCallback(args)) : send(route, raw, name, args);
+    const prepare = raw.prepare?.bind(raw);
+    if (prepare !== undefined && !takesPromises(raw))
+      raw.prepare = (query, callback) =>
+        prepare(
+          query,
+          routePrepared(raw, query, callback, () => watch.passes(textOf(query))),
+        );
     return plain;
   },
   standIn(raw, route, lease) {
@@ -61,6 +73,9 @@ export const client: Client<Raw> = {
       beginTransaction: sender('query', 'START TRANSACTION'),
       commit: sender('query', 'COMMIT'),
       rollback: sender('query', 'ROLLBACK'),
+      prepare: (query: unknown, callback: Callback) => raw.prepare?.(query, routePrepared(standIn, query, callback)),
+      changeUser: (...args: unknown[]) => restart(route, raw, 'changeUser', args),
+      reset: (...args: unknown[]) => restart(route, raw, 'reset', args),
       release: () => lease.release(false),
       destroy: () => lease.release(true),
       end(callback?: () => void) {
@@ -74,6 +89,35 @@ export const client: Client<Raw> = {
   },
 };
 
+/** Returns the callback of `prepare`. A prepared statement bypasses `execute` of its connection, so it is sent there. */
+function routePrepared(
+  connection: Raw,
+  query: unknown,
+  callback: Callback | undefined,
+  passes = (): boolean => false,
+): Callback {
+  return bindToScope((error, given) => {
+    const prepared = given as Required<Pick<Raw, 'execute'>> | undefined;
+    const execute = (...args: unknown[]): unknown =>
+      passes() ? prepared?.execute(...bindCallback(args)) : connection.execute?.(query, ...args);
+    callback?.(error, prepared && overlay(prepared, { execute }));
+  });
+}
+
+/** These commands start a new session, which would roll the scope back without an error. */
+function restart(route: Route<Raw>, like: Raw, name: 'changeUser' | 'reset', args: readonly unknown[]): unknown {
+  const callback = args.find((each): each is Callback => typeof each === 'function');
+  const rest = args.filter((each) => each !== callback);
+  const done = route({ kind: 'apart', reason: 'statement' }, (raw) => call(raw, name, rest, takesPromises(raw)));
+  return takesPromises(like)
+    ? done
+    : answer(
+        new EventEmitter(),
+        callback ?? ignore,
+        done.then(() => []),
+      );
+}
+
 /** The driver mariadb has a connection with promises. */
 function takesPromises(raw: Raw): boolean {
   return hasMethod(raw, 'queryStream') && !/callback/i.test(raw.constructor.name);
@@ -85,7 +129,12 @@ function textOf(query: unknown): string {
 }
 
 /** Resolves to what the callback gets after the error. */
-function call(raw: Raw, name: Method, args: readonly unknown[], isPromised: boolean): Promise<unknown[]> {
+function call(
+  raw: Raw,
+  name: Method | 'changeUser' | 'reset',
+  args: readonly unknown[],
+  isPromised: boolean,
+): Promise<unknown[]> {
   if (isPromised) return Promise.resolve(raw[name]?.(...args)).then((result) => [result]);
   return new Promise((resolve, reject) => void raw[name]?.(...args, settler(resolve, reject)));
 }
@@ -98,7 +147,7 @@ function send(route: Route<Raw>, like: Raw, name: Method, args: readonly unknown
   const statement = classify(textOf(args[0]), undefined, 'mysql');
   const run = (sendTo: (raw: Raw) => Promise<unknown[]>): Promise<unknown[]> =>
     route(statement, sendTo).then((answer) =>
-      answer instanceof Answer ? [{ affectedRows: 0, insertId: 0, warningStatus: 0 }] : answer,
+      isAnswer(answer) ? [{ affectedRows: 0, insertId: 0, warningStatus: 0 }] : answer,
     );
   if (takesPromises(like)) return run((raw) => call(raw, name, args, true)).then(([result]) => result);
   const callback = args.find((each): each is Callback => typeof each === 'function');
@@ -139,7 +188,7 @@ function createCommand(like: Raw, [sql, values]: readonly unknown[]): Command {
 /** A query without a callback keeps its connection while the code reads from it, which may query in between. */
 function stream(route: Route<Raw>, command: Command): Command {
   const statement = classify(textOf(command), undefined, 'mysql');
-  const isRead = statement.kind === 'read';
+  const isRead = statement.kind === 'read' && statement.changes === undefined;
   const start = (raw: Raw): Promise<void> =>
     new Promise((resolve, reject) => {
       if (!isRead) command.once('error', reject).once('end', resolve);
@@ -150,13 +199,11 @@ function stream(route: Route<Raw>, command: Command): Command {
   command.once('end', () => (hasEnded = true));
   const end = (): boolean => hasEnded || command.emit('end');
   route(isRead ? { kind: 'apart', reason: 'session' } : statement, start).then(
-    (result) => result instanceof Answer && end(),
+    (result) => isAnswer(result) && end(),
     (error: unknown) => hasEnded || process.nextTick(() => [command.emit('error', error), end()]),
   );
   return command;
 }
-
-const joined = new WeakSet<object>();
 
 /** Joins a pool or a pool cluster of mysql2, with callbacks or with promises. Its `query` goes through `getConnection`. */
 export function joinDriverPool(given: unknown): void {
@@ -195,7 +242,12 @@ function joinOne(given: object, database: object): object {
     new Promise((resolve, reject) => getReal((error, raw) => (raw === undefined ? reject(error) : resolve(raw))));
   const pool = new SqlPool(
     client,
-    { acquire, release: (raw, isBroken) => raw[isBroken ? 'destroy' : 'release']?.() },
+    {
+      acquire,
+      release: (raw, isBroken) => raw[isBroken ? 'destroy' : 'release']?.(),
+      hasHiddenHooks: checkEarlierWrapper(target, 'getConnection'),
+      emit: (event, standIn) => target.emit?.(event, standIn),
+    },
     database,
   );
   target.getConnection = (callback) => {

@@ -1,6 +1,7 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { bindToScope, outside } from '../scope.js';
-import { Answer, isJoinable } from './pool.js';
+import { belowOverrides, checkEarlierWrapper } from './checkout.js';
+import { isAnswer, isJoinable, joined } from './pool.js';
 import { bindCallback, overlay, SqlPool, type Client, type Route } from './sql-pool.js';
 import { classify } from './statements.js';
 
@@ -15,6 +16,7 @@ type Callback = (error: unknown, client?: Raw, release?: (error?: unknown) => vo
 
 interface DriverPool {
   connect(callback?: Callback): Promise<Raw> | undefined;
+  emit?(event: string, ...args: unknown[]): unknown;
 }
 
 export const client: Client<Raw> = {
@@ -55,7 +57,7 @@ function send(route: Route<Raw>, [config, ...rest]: readonly unknown[]): unknown
   const given: unknown = typeof config === 'object' ? Object.create(config, { callback: { writable: true } }) : config;
   const statement = classify(textOf(config), values ?? propertyOf(config, 'values'), 'postgresql');
   const result = route(statement, async (raw) => await raw.query(given, values)).then((answer) =>
-    answer instanceof Answer ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer,
+    isAnswer(answer) ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer,
   );
   if (typeof callback !== 'function') return result;
   result.then(
@@ -77,8 +79,6 @@ function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[])
   return query;
 }
 
-const joined = new WeakSet<object>();
-
 /** Joins a Pool of node-postgres. Its `query` goes through `connect`. */
 export function joinDriverPool(given: unknown): void {
   const target = given as DriverPool;
@@ -88,10 +88,16 @@ export function joinDriverPool(given: unknown): void {
   )
     return;
   joined.add(target);
-  const connect = target.connect.bind(target);
+  const methods = belowOverrides(target, ['connect']);
+  const connect = methods.connect.bind(target);
   const acquire = (): Promise<Raw> => connect() as Promise<Raw>;
-  const pool = new SqlPool(client, { acquire, release: (raw, isBroken) => raw.release?.(isBroken) });
-  target.connect = (callback) => {
+  const pool = new SqlPool(client, {
+    acquire,
+    release: (raw, isBroken) => raw.release?.(isBroken),
+    hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
+    emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
+  });
+  methods.connect = (callback) => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
     // The pool calls back in the context of whoever has released a connection.

@@ -72,6 +72,7 @@ export class JoinedScope implements Joined, Lender {
   /** Returns null if the caller has to get a real connection. */
   borrow<Real extends Connection>(
     pool: Pool<Real>,
+    beforeRelease?: () => void,
   ): { readonly lease: Lease<Real>; readonly shared: SharedConnection<Real> } | null {
     if (!this.isSharing) return null;
     const isUnused = this.leases.size === 0 && !this.hasBegun && this.turns.isFree;
@@ -83,7 +84,7 @@ export class JoinedScope implements Joined, Lender {
       !((shared.hasBegun || pool.isInterchangeable === true) && shared.pool.database === pool.database)
     )
       return null;
-    const lease = new Lease(this, shared);
+    const lease = new Lease(this, shared, beforeRelease);
     this.isAlone &&= this.leases.size === 0;
     this.leases.add(lease);
     return { lease, shared };
@@ -139,8 +140,10 @@ export class JoinedScope implements Joined, Lender {
     const database = (this.outer ?? (this.hasBegun ? this.shared : null))?.pool.database ?? pool.database;
     if (this.isOver || kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo' || kind === 'cancel') return;
     if (database !== pool.database) {
-      if (kind === 'write')
-        console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+      if (kind !== 'write') return;
+      console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+      // Its events must not be stored in this database, whose relay may not know them, nor be lost in a rollback.
+      if (this.isSharing && !this.hasNested) await this.stepAside('connection');
     } else if (kind === 'write' && outer !== null && !this.hasBegun && (this.outer ?? outer) === outer)
       this.attach(outer);
     else if (kind === 'write' || this.shared?.hasWrites === true) {
@@ -295,7 +298,7 @@ export class JoinedScope implements Joined, Lender {
   /** A borrower that outlasts the transaction keeps the connection. Any others get their own. */
   private close(heir: { inherit(): void } | null): void {
     this.isOver = true;
-    if (this.shared?.isBroken !== true) (heir ?? Array.from(this.leases)[0])?.inherit();
+    if (this.shared?.isBroken !== true) for (const each of [heir, ...Array.from(this.leases)]) each?.inherit();
     this.shared?.release();
   }
 }

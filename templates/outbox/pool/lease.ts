@@ -1,7 +1,8 @@
 import type { EarlyReason } from '../scope-reports.js';
 import { fail, frames, outside, track } from '../scope.js';
 import { NestedTransaction } from './nested-transaction.js';
-import { Answer, ignore, type Connection, type Send, type Statement } from './pool.js';
+import { Answer, ignore, limits, type Connection, type Send, type Statement } from './pool.js';
+import { BorrowerSettings } from './session.js';
 import type { SharedConnection } from './shared-connection.js';
 import type { Turns } from './turns.js';
 
@@ -32,11 +33,24 @@ export class Lease<Real extends Connection> {
   private isReleased = false;
   /** It has changed a setting that cannot be restored, so its COMMIT has to be a real one. */
   private mustCommit = false;
+  private hasSkippedSetting = false;
+  private readonly settings = new BorrowerSettings();
+  private settingsAtBegin = this.settings.values;
+  /** The pool's hooks have prepared the shared connection for an earlier borrower. */
+  private readonly hasMissedHooks: boolean;
 
   constructor(
     private readonly lender: Lender,
     private readonly shared: SharedConnection<Real>,
-  ) {}
+    private readonly beforeRelease: () => void = ignore,
+  ) {
+    this.hasMissedHooks = shared.pool.hasHiddenHooks === true && shared.hasConnection;
+  }
+
+  /** True while the shared connection may have settings of another borrower that cannot be undone. */
+  private get isShutOut(): boolean {
+    return this.hasMissedHooks || (this.shared.session.holder ?? this.settings) !== this.settings;
+  }
 
   /** Null if its own connection knows. */
   get isInTransaction(): boolean | null {
@@ -45,7 +59,7 @@ export class Lease<Real extends Connection> {
 
   /** Takes over the shared connection, with its session and its listeners. */
   inherit(): void {
-    this.own ??= this.shared.take();
+    if (!this.isShutOut) this.own ??= this.shared.take(this.settings);
   }
 
   /** Runs a statement after the borrower's earlier ones. */
@@ -75,14 +89,18 @@ export class Lease<Real extends Connection> {
       );
       if (result !== leaves) return result;
     }
-    const connection = await (this.own ??= outside(() => this.shared.pool.acquire()));
+    // Without its setting, the statement could run as another tenant.
+    if (this.hasSkippedSetting && statement.changes === undefined) throw this.shared.scope.failure?.error;
+    const connection = await (this.own ??= this.shared.connectApart(this.settings));
     this.nested = null;
     for (const each of this.held.splice(0)) await each(connection);
     return send(connection);
   }
 
   private delayOf(statement: Statement, now: number): number {
-    const { open } = this.shared;
+    const { open, session } = this.shared;
+    const heldFor = this.isShutOut ? (session.holder?.activeAt ?? -Infinity) + limits.pauseMs - now : 0;
+    if (heldFor > 0) return heldFor;
     if (open.length === 0) return 0;
     if (this.nested?.hasStarted !== true && this.reasonToLeave(statement) !== null)
       return this.lender.delayToLetGo(now);
@@ -94,6 +112,7 @@ export class Lease<Real extends Connection> {
 
   private reasonToLeave({ kind, reason = 'statement', modes = '' }: Statement): EarlyReason | null {
     if (kind === 'apart' || (this.nested === null && (kind === 'savepoint' || kind === 'rollBackTo'))) return reason;
+    if (this.isShutOut) return 'setting';
     const { pool, hasBegun, isReadCommitted } = this.shared;
     const level = modes.replace(/isolation level|read write|not deferrable|,/g, '').trim();
     const current = isReadCommitted || pool.dialect === 'postgresql' ? 'read committed' : 'repeatable read';
@@ -107,20 +126,39 @@ export class Lease<Real extends Connection> {
   ): Promise<T | Answer | typeof leaves> {
     const { shared, nested, lender } = this;
     const { kind } = statement;
-    if (nested?.hasStarted === true) return this.runInside(nested, statement, send, hasSavepoints);
+    const inSession: Send<Real, T> = (connection) => this.runInSession(statement, connection, send);
+    if (nested?.hasStarted === true) return this.runInside(nested, statement, inSession, hasSavepoints);
     if (this.own !== null || !lender.isSharing) return leaves;
     if (kind === 'commit' || kind === 'rollBack') return this.end(kind, hasSavepoints);
-    if (shared.scope.failure !== null) throw shared.scope.failure.error;
+    if (shared.scope.failure !== null) {
+      if (kind !== 'read' || statement.changes === undefined) throw shared.scope.failure.error;
+      return this.skipSetting();
+    }
     const reason = this.reasonToLeave(statement);
     if (reason !== null) return this.leave(reason);
     if (kind === 'begin' || kind === 'level') return this.hold(statement, send);
-    return nested === null ? shared.run(statement, send, hasSavepoints) : nested.run(statement, send);
+    return nested === null ? shared.run(statement, inSession, hasSavepoints) : nested.run(statement, inSession);
+  }
+
+  private runInSession<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const { session, pool } = this.shared;
+    // Prisma and MongoDB hand out no connections, so their borrowers have no sessions.
+    if (connection.sql === undefined || pool.isInterchangeable === true) return send(connection);
+    return session.run(this.settings, statement, connection.sql, () => send(connection));
+  }
+
+  /** A failed transaction takes no reset, and a pool's listener would not catch the error. The connection is closed instead. */
+  private skipSetting(): Answer {
+    this.shared.isBroken = this.hasSkippedSetting = true;
+    return new Answer('SET');
   }
 
   private hold({ kind, modes = '' }: Statement, send: Send<Real, unknown>): Answer {
     const { shared, lender } = this;
     if (!shared.hasBegun && modes.includes('read committed')) shared.isReadCommitted = true;
     if (kind === 'begin') this.nested ??= new NestedTransaction(shared, () => lender.isAlone);
+    this.settingsAtBegin = new Map(this.settings.values);
+    this.settings.activeAt = performance.now();
     this.held.push(send);
     return new Answer(kind === 'begin' ? 'BEGIN' : 'SET');
   }
@@ -154,7 +192,10 @@ export class Lease<Real extends Connection> {
     const { nested, mustCommit } = this;
     [this.nested, this.held, this.mustCommit] = [null, [], false];
     if (kind === 'rollBack') await nested?.rollBack(hasSavepoints);
-    if (kind === 'rollBack' || (await nested?.commit(hasSavepoints)) === false) return new Answer('ROLLBACK');
+    if (kind === 'rollBack' || (await nested?.commit(hasSavepoints)) === false) {
+      if (nested !== null && this.shared.pool.dialect === 'postgresql') this.settings.values = this.settingsAtBegin;
+      return new Answer('ROLLBACK');
+    }
     if (mustCommit) await this.lender.letGo('setting', null);
     return new Answer('COMMIT');
   }
@@ -162,6 +203,7 @@ export class Lease<Real extends Connection> {
   release(isBroken: boolean): void {
     if (this.isReleased) return;
     this.isReleased = true;
+    if (this.own === null) this.beforeRelease();
     if (this.running === 0) this.giveBack(isBroken);
     else void this.last.then(() => this.giveBack(isBroken));
   }
@@ -169,7 +211,10 @@ export class Lease<Real extends Connection> {
   private giveBack(isBroken: boolean): void {
     const { lender, shared, nested, own } = this;
     this.own = null;
-    if (own !== null) void outside(() => own.then((connection) => connection.release(isBroken), ignore));
+    if (own === null) shared.session.release(this.settings);
+    // The application may keep track of what each connection has set, and has not seen this one get its settings.
+    const mustClose = isBroken || this.settings.values.size > 0;
+    if (own !== null) void outside(() => own.then((connection) => connection.release(mustClose), ignore));
     else if (nested !== null && !isBroken) fail(shared.scope, new Error(releasedOpen));
     shared.isBroken ||= isBroken && own === null;
     if (own === null && nested !== null) lender.turns.take(() => this.end('rollBack', true)).catch(ignore);

@@ -1,9 +1,10 @@
 import type { Transaction } from '../database.mongodb.js';
 import { hasMethod, propertyOf, withOptions } from '../driver-types.js';
+import { processWide } from '../process-wide.js';
 import { activate } from './activate.js';
 import { currentScope, type JoinedScope } from './joined-scope.js';
 import { OuterTransaction } from './outer-transaction.js';
-import { ignore, requireMember, type Connection, type Pool, type Statement } from './pool.js';
+import { ignore, joined, requireMember, type Connection, type Pool, type Statement } from './pool.js';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -39,28 +40,52 @@ const reads = /^(?:find|findOne|countDocuments|distinct|aggregate)$/;
 /** A transaction reads from the primary, and has its own concerns. */
 const inTransaction = { readPreference: 'primary', readConcern: undefined, writeConcern: undefined };
 
-const tests: ((client: unknown) => boolean)[] = [];
-const pools = new WeakMap<object, Pool<SessionConnection>>();
-const patched = new WeakSet<object>();
-const sessions = new WeakMap<JoinedScope, Transaction>();
-const outers = new WeakMap<object, OuterTransaction>();
+const { tests, pools, sessions, outers } = processWide('mongodb', {
+  tests: [] as ((client: unknown) => boolean)[],
+  pools: new WeakMap<object, Pool<SessionConnection>>(),
+  sessions: new WeakMap<JoinedScope, Transaction>(),
+  outers: new WeakMap<object, OuterTransaction>(),
+});
 
-/** Joins the clients that pass a test. `prototype` is that of their driver's collections. */
-export function joinClients(prototype: object, isJoined: (client: unknown) => boolean): void {
+/** Joins the clients that pass a test. The prototypes are those of their driver's classes. */
+export function joinClients(
+  prototypes: Readonly<Record<'collection' | 'client', object>>,
+  isJoined: (client: unknown) => boolean,
+): void {
+  const { collection, client } = prototypes;
   tests.push(isJoined);
   activate(transact);
-  if (patched.has(prototype)) return;
-  patched.add(prototype);
-  for (const name of Object.keys(optionsIndexes)) {
-    const original = propertyOf(prototype, name) as Method;
-    requireMember(typeof original === 'function', `Collection.${name}`);
-    Reflect.set(prototype, name, function (this: object, ...args: unknown[]): unknown {
-      const scope = currentScope();
-      const pool = scope === null ? null : poolOf(clientOf(this));
-      if (scope === null || pool === null) return original.apply(this, args);
-      return route({ scope, pool, name, args }, (given) => original.apply(this, given));
+  if (joined.has(collection)) return;
+  joined.add(collection);
+  for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
+  if (hasMethod(client, 'bulkWrite')) joinMethod(client, 'bulkWrite', (each) => each);
+  for (const name of ['initializeOrderedBulkOp', 'initializeUnorderedBulkOp']) {
+    const original = propertyOf(collection, name) as Method;
+    Reflect.set(collection, name, function (this: object, options?: object): unknown {
+      const builder = original.call(this, options) as Record<'execute', Method>;
+      joinMethod(builder, 'execute', () => clientOf(this));
+      const execute = builder.execute.bind(builder);
+      const session = propertyOf(options, 'session');
+      // The builder's own session has to show in the call that is routed.
+      if (session !== undefined)
+        builder.execute = (...args) =>
+          typeof args[0] === 'function'
+            ? execute({ session }, args[0])
+            : execute({ session, ...(args[0] as object) }, ...args.slice(1));
+      return builder;
     });
   }
+}
+
+function joinMethod(owner: object, name: string, findClient: (receiver: object) => unknown): void {
+  const original = propertyOf(owner, name) as Method;
+  requireMember(typeof original === 'function', name);
+  Reflect.set(owner, name, function (this: object, ...args: unknown[]): unknown {
+    const scope = currentScope();
+    const pool = scope === null ? null : poolOf(findClient(this));
+    if (scope === null || pool === null) return original.apply(this, args);
+    return route({ scope, pool, name, args }, (given) => original.apply(this, given));
+  });
 }
 
 /** Before version 6, a collection has its client only in private members. */

@@ -1,4 +1,5 @@
 import { propertyOf } from '../driver-types.js';
+import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import type { EarlyReason } from '../scope-reports.js';
 
@@ -9,6 +10,8 @@ export interface Pool<Real extends Connection = Connection> {
   readonly database: object;
   /** Whether any other pool of that database can run its statements. A replica cannot. */
   readonly isInterchangeable?: boolean;
+  /** True if application code runs at the checkout of real connections only, so that borrowers cannot share one. */
+  readonly hasHiddenHooks?: boolean;
   acquire(): Promise<Real>;
 }
 
@@ -52,6 +55,12 @@ export interface Statement {
   readonly isLockingRead?: boolean;
   /** The settings that it changes until the end of its transaction. */
   readonly settings?: readonly string[];
+  /** The settings that it changes for the rest of the session. */
+  readonly changes?: readonly string[] | 'all' | 'unknown';
+  /** True if a listener of the pool sends it at a checkout. */
+  readonly isOfListener?: boolean;
+  /** True for a SELECT that only calls a function of the application. */
+  readonly isBareCall?: boolean;
 }
 
 /** Sends a statement of the application. */
@@ -59,8 +68,18 @@ export type Send<Real, T> = (connection: Real) => Promise<T>;
 
 /** The result of a BEGIN, COMMIT or ROLLBACK that did not go to the database as it was written. */
 export class Answer {
+  readonly isOutboxAnswer = true;
+
   constructor(readonly command: string) {}
 }
+
+/** An answer may come from another copy of the run time, so `instanceof` would not do. */
+export function isAnswer(result: unknown): result is Answer {
+  return propertyOf(result, 'isOutboxAnswer') === true;
+}
+
+/** The pools, clients and prototypes that any copy of the run time has joined. */
+export const joined = processWide('joined', new WeakSet<object>());
 
 /** In milliseconds. */
 export const limits = {

@@ -3,6 +3,7 @@ import { propertyOf } from '../driver-types.js';
 import type { Handle } from '../run.js';
 import { fail, outside, type Deferred, type Scope } from '../scope.js';
 import { ignore, type Connection, type Pool, type Send, type Statement } from './pool.js';
+import { BorrowerSettings, Session } from './session.js';
 
 /** A transaction that the work has opened on the shared connection. */
 export interface OpenTransaction {
@@ -22,6 +23,7 @@ export class SharedConnection<Real extends Connection> {
   isReadCommitted: boolean;
   isBroken = false;
   isConnecting = false;
+  session: Session;
   /** Oldest first. */
   readonly open: OpenTransaction[] = [];
   private connection: Promise<Real> | null = null;
@@ -33,6 +35,11 @@ export class SharedConnection<Real extends Connection> {
     readonly scope: Scope,
   ) {
     this.isReadCommitted = scope.options.isolation === 'read-committed';
+    this.session = new Session(pool.dialect);
+  }
+
+  get hasConnection(): boolean {
+    return this.connection !== null;
   }
 
   connect(): Promise<Real> {
@@ -49,17 +56,24 @@ export class SharedConnection<Real extends Connection> {
     return (this.connection = connection);
   }
 
-  /** Gives the connection away, which must have no transaction. */
-  take(): Promise<Real> | null {
-    const { connection } = this;
+  /** Gives the connection away, with a borrower's settings. It must have no transaction. */
+  take(borrower: BorrowerSettings): Promise<Real> | null {
+    const { connection, session } = this;
     this.connection = null;
-    return connection;
+    this.session = new Session(this.pool.dialect);
+    if (connection === null || (!session.isChanged && borrower.values.size === 0)) return connection;
+    return connection.then((real) => withSettings(real, session, borrower));
+  }
+
+  /** Returns another connection of the pool, with a borrower's settings. */
+  async connectApart(borrower: BorrowerSettings): Promise<Real> {
+    return withSettings(await outside(() => this.pool.acquire()), new Session(this.pool.dialect), borrower);
   }
 
   release(): void {
-    const { isBroken } = this;
+    const isBroken = this.isBroken || this.pool.hasHiddenHooks === true;
     this.isBroken = false;
-    this.take()?.then((connection) => connection.release(isBroken), ignore);
+    this.take(new BorrowerSettings())?.then((connection) => connection.release(isBroken), ignore);
   }
 
   async begin(): Promise<void> {
@@ -72,13 +86,16 @@ export class SharedConnection<Real extends Connection> {
 
   async commit(last?: (handle: Handle) => Promise<void>): Promise<void> {
     const connection = await this.connect();
-    await last?.(connection.handle);
+    await last?.(this.session.handleOf(connection));
     await connection.commit();
     this.hasBegun = this.hasWrites = false;
   }
 
   /** Never rejects. */
   async rollBack(): Promise<void> {
+    // The rollback may undo a borrower's reset, and the next user of the connection would run as that tenant.
+    this.isBroken ||= this.hasBegun && this.session.isChanged;
+    this.session.invalidate();
     if (this.hasBegun) await (await this.connect()).rollBack().catch(() => (this.isBroken = true));
     this.hasBegun = this.hasWrites = false;
     this.open.length = 0;
@@ -144,6 +161,7 @@ export class SharedConnection<Real extends Connection> {
 
   /** Resolves to false if the savepoint is gone, as it is after a deadlock on MySQL. */
   rollBackTo(savepoint: string): Promise<boolean> {
+    this.session.invalidate();
     return this.control([`ROLLBACK TO SAVEPOINT ${savepoint}`, `RELEASE SAVEPOINT ${savepoint}`]).catch(() => false);
   }
 
@@ -168,10 +186,25 @@ export class SharedConnection<Real extends Connection> {
   /** A local setting outlives its savepoint, and would reach later statements and those of the outbox. */
   async restoreSettings(settings: ReadonlyMap<string, string>): Promise<void> {
     const { sql } = await this.connect();
+    if (settings.size > 0) this.session.invalidate();
     for (const setting of Array.from(settings).reverse()) await sql?.select('SELECT set_config($1, $2, true)', setting);
   }
 
   private async control(statements: readonly string[]): Promise<boolean> {
     return (await this.connect()).sql?.control(statements) ?? false;
+  }
+}
+
+async function withSettings<Real extends Connection>(
+  real: Real,
+  session: Session,
+  borrower: BorrowerSettings,
+): Promise<Real> {
+  try {
+    if (real.sql !== undefined) await session.switchTo(borrower, real.sql);
+    return real;
+  } catch (error) {
+    real.release(true);
+    throw error;
   }
 }

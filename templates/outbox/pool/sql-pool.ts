@@ -34,6 +34,9 @@ export interface Client<Raw extends object> {
 export interface Source<Raw> {
   acquire(): Promise<Raw>;
   release(raw: Raw, isBroken: boolean): void;
+  readonly hasHiddenHooks?: boolean;
+  /** Runs the application's listeners for a stand-in, as the pool does for a real connection. */
+  emit?(event: 'acquire' | 'release', standIn: Raw): void;
 }
 
 const leases = new WeakMap<object, { release(isBroken: boolean): void }>();
@@ -53,6 +56,7 @@ export function isStandIn(connection: unknown): boolean {
 export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   readonly dialect: 'postgresql' | 'mysql';
   readonly database: object;
+  readonly hasHiddenHooks: boolean;
   private readonly watches = new WeakMap<Raw, { readonly watch: Watch<Raw>; readonly plain: Raw }>();
 
   constructor(
@@ -62,24 +66,33 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   ) {
     this.dialect = client.dialect;
     this.database = database ?? this;
+    this.hasHiddenHooks = source.hasHiddenHooks === true;
     activate();
   }
 
   /** Returns a stand-in for the connection of the caller's scope, or null if the caller has to get a real one. */
   borrow(): Promise<Raw> | null {
-    const borrowed = currentScope()?.borrow(this) ?? null;
+    let standIn: Raw | undefined;
+    const borrowed = currentScope()?.borrow(this, () => standIn && this.source.emit?.('release', standIn)) ?? null;
     if (borrowed === null) return null;
     const { lease, shared } = borrowed;
-    const route: Route<Raw> = (statement, send) => lease.run(statement, ({ raw }) => send(raw));
+    let isOfListener = true;
+    const route: Route<Raw> = (statement, send) =>
+      lease.run(isOfListener ? { ...statement, isOfListener } : statement, ({ raw }) => send(raw));
     const toStandIn = ({ raw }: SqlConnection<Raw>): Raw => {
-      const standIn = this.client.standIn(raw, route, lease);
+      standIn = this.client.standIn(raw, route, lease);
       leases.set(standIn, lease);
+      this.source.emit?.('acquire', standIn);
+      isOfListener = false;
       return standIn;
     };
-    return shared.connect().then(toStandIn, (error: unknown) => {
-      lease.release(false);
-      throw error;
-    });
+    return shared
+      .connect()
+      .then(toStandIn)
+      .catch((error: unknown) => {
+        lease.release(false);
+        throw error;
+      });
   }
 
   /** Called with each real connection that leaves the pool. A scope may be given it later, in a transaction. */

@@ -1,4 +1,5 @@
 import type { Statement } from './pool.js';
+import { findMysqlSettings, findPostgresSettings } from './settings.js';
 
 type Dialect = 'postgresql' | 'mysql';
 
@@ -17,7 +18,7 @@ const writes: Readonly<Record<Dialect, RegExp>> = {
 };
 
 const neutral =
-  /^(?:show|desc|describe|set|reset|release|declare|fetch|move|close|deallocate|do 0$|explain(?! [^]*\banaly[sz]e\b))/;
+  /^(?:show|desc|describe|set|reset|use |release|declare|fetch|move|close|deallocate|do 0$|explain(?! [^]*\banaly[sz]e\b))/;
 
 /** Words before a parenthesis that leave a SELECT a read. Any other function may write. */
 const harmless = new RegExp(
@@ -28,20 +29,23 @@ const harmless = new RegExp(
 
 /** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
 export function classify(text: string, values: unknown, dialect: Dialect): Statement {
-  const parts = text
+  const statements = text
     .replace(quoted[dialect], (found) => blank(found, dialect))
     .toLowerCase()
     .split(';')
     .map((part) => part.replace(/\s+/g, ' ').trim())
-    .filter((part) => part !== '')
-    .map((part) => classifyOne(part, dialect));
+    .filter((part) => part !== '');
+  const parts = statements.map((part) => classifyOne(part, dialect));
   if (parts.length > 1 && parts.some(({ kind }) => !/^(?:read|write|apart)$/.test(kind))) return script;
   const statement =
     parts.find(({ kind }) => kind === 'apart') ?? parts.find(({ kind }) => kind === 'write') ?? parts[0];
   if (statement === undefined) return { kind: 'read' };
-  if (dialect === 'mysql' || statement.kind === 'apart' || !/\blocal\b|set_config/i.test(text)) return statement;
-  const settings = localSettings(text, Array.isArray(values) ? values : []);
-  return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, settings };
+  if (statement.kind !== 'read' && statement.kind !== 'write') return statement;
+  if (!statements.some((sql) => /^(?:set|reset|use) |set_config/.test(sql))) return statement;
+  if (dialect === 'mysql') return { ...statement, ...findMysqlSettings(statements) };
+  const code = text.replace(quoted.postgresql, (found) => (/^(?:'[\w.]+'|"[\w.]+")$/.test(found) ? found : ' '));
+  const settings = findPostgresSettings(code, Array.isArray(values) ? values : []);
+  return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, ...settings };
 }
 
 const script: Statement = { kind: 'apart', reason: 'statement', isScript: true };
@@ -81,6 +85,8 @@ function controlOf(sql: string): Statement | null {
   return /^(?:begin|start|commit|rollback|xa|prepare transaction)\b/.test(sql) ? script : null;
 }
 
+const bareCall = /^select (?!pg_|nextval|set_config|sleep)[\w. ]+\((?![^]*\bfrom\b)/;
+
 function classifyQuery(sql: string): Statement {
   const lockingClause = /\bfor (?:no key update|update|key share|share)\b|\block in share mode\b/g;
   const plain = sql.replace(lockingClause, '');
@@ -88,30 +94,11 @@ function classifyQuery(sql: string): Statement {
   const isWrite = /\b(?:insert|update|delete|merge|into)\b/.test(plain) || !calls.every((name) => harmless.test(name));
   const kind = isWrite ? 'write' : 'read';
   if (/\bpg_(?:try_)?advisory_xact_lock/.test(sql)) return { kind, locks: 'advisory lock', isLockingRead: true };
+  if (isWrite && bareCall.test(sql)) return { kind, isBareCall: true };
   return plain === sql ? { kind } : { kind, isLockingRead: true, ...lockOf(/\bfrom (?:\w+ ?\. ?)?(\w+)/, sql) };
 }
 
 function lockOf(pattern: RegExp, sql: string): Pick<Statement, 'locks'> {
   const table = pattern.exec(sql)?.[1];
   return table === undefined ? {} : { locks: table.replace(/^_/, '') };
-}
-
-const settingsByKeyword: Readonly<Record<string, string>> = {
-  time: 'timezone',
-  schema: 'search_path',
-  session: 'session_authorization',
-  names: 'client_encoding',
-};
-
-/** Returns the names in `SET LOCAL` and `set_config(…, true)`, or null if one is computed. */
-function localSettings(text: string, values: readonly unknown[]): readonly string[] | null {
-  const code = text.replace(quoted.postgresql, (found) => (/^(?:'[\w.]+'|"[\w.]+")$/.test(found) ? found : ' '));
-  const names: unknown[] = [];
-  for (const [, name = ''] of Array.from(code.matchAll(/(?:^|;)\s*set\s+local\s+([\w."]+)/gi)))
-    names.push(settingsByKeyword[name.toLowerCase()] ?? name.replace(/"/g, '').toLowerCase());
-  const calls = /\bset_config\s*\(\s*(?:'([\w.]+)'|\$(\d+))?(?:::\w+)?(\s*,)?([^,()]*,\s*false\s*\))?/gi;
-  for (const [, literal, number, comma, isLasting] of Array.from(code.matchAll(calls)))
-    if (isLasting === undefined) names.push(comma === undefined ? null : (literal ?? values[Number(number) - 1]));
-  const known = names.filter((name): name is string => typeof name === 'string');
-  return known.length === names.length ? known : null;
 }
