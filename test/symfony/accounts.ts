@@ -1,6 +1,6 @@
 import { edited, php } from './rules.js';
 
-const entity = (name: string, members: string): Record<string, string> => ({
+export const entity = (name: string, members: string): Record<string, string> => ({
   [`src/Entity/${name}.php`]: `<?php
 namespace App\\Entity;
 

@@ -153,6 +153,16 @@ it('names the fields of a stored message that look like secrets', async () => {
   expect((await shop.rewrite('Subject.run', 'dual-publish')).followUps.join()).toContain("a secret ('rawToken')");
 });
 
+it.each([
+  ['public array $user;', true],
+  ['public $user;', true],
+  ['public ?string $user; public array $orderIds;', false],
+])('says whether it can see the fields of a message with %s', async (members, isUnseen) => {
+  const shop = open({ name: '', body: SPECIAL, files: message(members), outcome: '' }, 'dual-publish');
+  const { followUps } = await shop.rewrite('Subject.run', 'dual-publish');
+  expect(followUps.some((note) => note.includes('cannot be seen'))).toBe(isUnseen);
+});
+
 describe('inbox', () => {
   it.each(inboxRules)('$name: $outcome', (rule) => check(rule, 'Subject.__invoke', 'inbox'));
 

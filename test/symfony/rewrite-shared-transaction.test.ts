@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { accountFiles, onMariadb } from './accounts.js';
+import { accountFiles, entity, onMariadb } from './accounts.js';
 import { check, FLUSH, open, outcomeOf, SEND, type Rule } from './rules.js';
 
 const ACCOUNT = '\\App\\Entity\\Account';
@@ -12,8 +12,26 @@ const CHILD = '$this->em->persist(new \\App\\Entity\\Entry($from));';
 const LOG = "$this->db->insert('history', ['state' => 'a']);";
 const READ = "$this->db->fetchOne('SELECT 1 FROM account');";
 
+const TAG = '$this->em->persist(new \\App\\Entity\\Tag($id));';
+const twice = (table: string): string =>
+  `foreach ([$a, $b] as $id) { $this->db->insert('${table}', ['name' => $id]); }`;
+const tagFiles = {
+  ...entity('Tag', 'public function __construct(#[ORM\\Column(unique: true)] public int $name) {}'),
+  ...entity(
+    'Board',
+    '#[ORM\\OneToMany(targetEntity: Tag::class)] public $pinned; function isFull() { return \\count($this->pinned) > 1; }',
+  ),
+  'keys.sql': `CREATE TABLE plain (id int PRIMARY KEY, name text); CREATE UNIQUE INDEX one ON public.indexed (name);
+    CREATE TABLE named (name varchar(9), PRIMARY KEY(name));`,
+};
+
 type Case = Omit<Rule, 'files' | 'signature'>;
-const onPostgres = (rule: Case): Rule => ({ ...rule, signature, files: accountFiles, body: `${rule.body} ${SEND}` });
+const onPostgres = (rule: Case): Rule => ({
+  ...rule,
+  signature,
+  files: { ...accountFiles, ...tagFiles },
+  body: `${rule.body} ${SEND}`,
+});
 const onMysql = (rule: Case): Rule => ({ ...onPostgres(rule), files: { ...accountFiles, ...onMariadb } });
 
 // prettier-ignore
@@ -34,6 +52,15 @@ const postgresCases: readonly Case[] = [
   { name: 'one flush after a loop', body: `foreach ($ids as $id) { ${load('$it', '$id')} $it->add(1); } ${FLUSH}`, outcome: '' },
   { name: 'a child before its parent', body: `${CHILD} ${FLUSH} $from->add(1); ${FLUSH}`, outcome: '' },
   { name: 'two rows with a default time', body: `${LOG} ${LOG}`, outcome: 'time?' },
+  { name: 'unique entities in several flushes', body: `foreach ([$a, $b] as $id) { ${TAG} ${FLUSH} }`, outcome: 'deadlock?' },
+  { name: 'unique entities in one flush', body: `foreach ($ids as $id) { ${TAG} } ${FLUSH}`, outcome: '' },
+  { name: 'rows with a unique index', body: twice('indexed'), outcome: 'deadlock?' },
+  { name: 'rows with a natural key', body: twice('named'), outcome: 'deadlock?' },
+  { name: 'rows with only an id', body: twice('plain'), outcome: '' },
+  { name: 'a count of a lazy collection', members: 'function full(\\App\\Entity\\Board $board) { return $board->isFull(); }', body: `$id = 1; ${TAG} ${FLUSH} $this->full($ids[0]);`, outcome: 'visibility?' },
+  { name: 'a search whose SQL is in a variable', body: `${LOG} $sql = 'SELECT state FROM history'; $this->db->fetchFirstColumn($sql);`, outcome: 'visibility?' },
+  { name: 'a read by id after an insert', body: `${LOG} $this->db->fetchOne('SELECT state FROM history WHERE id = ?', [$a]);`, outcome: '' },
+  { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: 'external?' },
   { name: 'two rows with now()', body: `foreach ([$a, $b] as $id) { $this->db->executeStatement('INSERT INTO visits VALUES (?, now())', [$id]); }`, outcome: 'time?' },
   { name: 'two rows with a time from PHP', body: "$this->db->insert('history', ['created_at' => date('c')]);".repeat(2), outcome: '' },
   { name: 'two entities without a time', body: `${CHILD} ${FLUSH}`.repeat(2), outcome: '' },

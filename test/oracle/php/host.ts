@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import { deliveryColumn, tableSpecs } from '../../../src/schema/tables.js';
 import { repository } from '../../drivers/runtime.js';
 import { installVendor } from '../../symfony/vendor.js';
 import { all, type Caller, type Program } from './grammar.js';
+import { startPair, type Pair } from './pair.js';
 import { controllerOf, type Files } from './render.js';
 
 /** What fails, and the label of the row or the step of the message at which it does. */
@@ -53,6 +54,8 @@ export interface Outcome {
 export interface Host {
   /** Returns a function that runs cases in one PHP process. */
   load(files: Files): (cases: readonly Case[]) => Promise<Outcome[]>;
+  /** Starts two PHP processes that run requests at the same time. */
+  startPair(files: Files): Promise<Pair>;
   close(): Promise<void>;
 }
 
@@ -84,6 +87,10 @@ export async function createHost(php: string, serverUrl: string): Promise<Host> 
         const { stdout } = await promisify(execFile)(php, args, { env, maxBuffer: 2 ** 28 });
         return JSON.parse(stdout) as Outcome[];
       };
+    },
+    startPair(files) {
+      const root = writeProject(mkdtempSync(path.join(folder, 'project-')), files);
+      return startPair(url, () => spawn(php, [path.join(hostFolder, 'main.php'), root], { env }));
     },
     async close() {
       rmSync(folder, { recursive: true, force: true });

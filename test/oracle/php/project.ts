@@ -121,7 +121,7 @@ export function byTool(base: Files, programs: readonly Program[]): Rewritten {
 /** A program may have several handlers. Each round rewrites one of them. */
 const MAX_ROUNDS = 4;
 
-function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['rewrites']): Files {
+export function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['rewrites']): Files {
   const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
   const files = { ...start };
   for (let round = 0; ; round += 1) {

@@ -8,7 +8,7 @@ export const controllerOf = ({ seed }: Program): string => `App\\P${seed}\\Contr
 
 const IMPORTS = [
   'App\\Entity\\Item',
-  ...['AddItem', 'Changed', 'Event', 'Placed'].map((name) => `App\\Message\\${name}`),
+  ...['AddItem', 'Changed', 'Event', 'Placed', 'Queued'].map((name) => `App\\Message\\${name}`),
   'App\\Outbox\\Runtime\\Outbox',
   'App\\Repository\\ItemRepository',
   'Doctrine\\DBAL\\Connection',
@@ -78,13 +78,13 @@ export function render(program: Program, scope?: 'dualPublish' | 'storeOnly'): F
   );
 }
 
-function toFile({ seed }: Program, code: string): string {
+export function toFile({ seed }: Program, code: string): string {
   const used = IMPORTS.filter((name) => new RegExp(`\\b${name.split('\\').at(-1)}\\b`).test(code));
   const imports = used.map((name) => `use ${name};\n`).join('');
   return `<?php\n\ndeclare(strict_types=1);\n\nnamespace App\\P${seed};\n\n${imports}${imports === '' ? '' : '\n'}${code}\n`;
 }
 
-function service(head: string, methods: readonly string[]): string {
+export function service(head: string, methods: readonly string[]): string {
   const code = methods.join('\n\n');
   const parameters = Object.entries(DEPENDENCIES)
     .filter(([name]) => code.includes(`$this->${name}->`))

@@ -8,7 +8,7 @@ import { answerTo, ask, type ScopePlan } from './plan-state.js';
 
 const INSIDE = {
   value: 'inside',
-  text: 'It runs before the commit. A crash or a failed commit after it undoes the write but not the call, so a retry repeats the call: a second payment, a second mail. The transaction and its locks are held meanwhile, and the receiver cannot see the write. A failure of the call rolls the write back and closes the entity manager. If it frees a lock, the next request gets in before the write is visible.',
+  text: 'It runs before the commit. A crash or a failed commit after it undoes the write but not the call, so a retry repeats the call: a second payment, a second mail. The transaction and its locks are held meanwhile, and the receiver cannot see the write. A failure of the call rolls the write back and closes the entity manager. If it frees a lock, the next request gets in before the write is visible. If it clears a cache, another request can cache the old row again before the commit.',
 };
 
 const COMMIT_BEFORE = {

@@ -26,14 +26,38 @@ export function checkMessage(plan: Plan, message: string): void {
         },
       ],
     );
-  noteSecretFields(
-    verdict,
-    `'${shortName(message)}'`,
-    familyOf(code, message)
-      .flatMap(propertiesOf)
-      .map(({ name }) => name),
-  );
+  noteFields(plan, message);
   checkEventId(plan, message);
+}
+
+/** Names the secrets in a message, its subclasses and the objects that they hold, and says what cannot be seen. */
+function noteFields(plan: Plan, message: string): void {
+  const { code, verdict } = plan;
+  const subject = `'${shortName(message)}'`;
+  if (code.project.findClass(message) === null) return noteUnseenFields(plan, subject);
+  const [names, unseen] = [new Set<string>(), new Set<string>()];
+  // The loop also visits the classes that it adds.
+  const owners = new Set([...familyOf(code, message), ...code.project.descendants(message)]);
+  for (const owner of owners) {
+    for (const { name, type, node } of propertiesOf(owner)) {
+      names.add(name);
+      const held = type === null ? null : code.project.findClass(type);
+      if (held !== null && held.node.type !== 'interface_declaration' && !isEntity(code, held))
+        for (const each of familyOf(code, held.name)) owners.add(each);
+      else if (!PLAIN_TYPE.test(sourceOf(owner.file, fieldOf(node, 'type'))) && !/(?:^id|Id)s?$/.test(name))
+        unseen.add(`'${name}'`);
+    }
+  }
+  noteSecretFields(verdict, subject, [...names]);
+  if (unseen.size > 0) noteUnseenFields(plan, `${[...unseen].slice(0, 5).join(', ')} in ${subject}`);
+}
+
+const PLAIN_TYPE = /^(?:[?|\\]*(?:int|float|bool|string|null|DateTime\w*|U[ul]id\w*)\b)+$/i;
+
+export function noteUnseenFields({ verdict }: Plan, subject: string): void {
+  verdict.notes.add(
+    `The fields of ${subject} cannot be seen. They are stored unencrypted in the outbox table until the row is purged. If they may be secret or personal, see "Sensitive payloads" in docs/operations.md.`,
+  );
 }
 
 /** The class with its parents. */

@@ -1,8 +1,6 @@
 /** What changes under concurrent requests when flushes and statements that committed one by one share a transaction. */
-import { oncePerText } from '../../../core/memo.js';
-import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { isInFolder } from '../../../workspace/paths.js';
 import {
   describeChildBeforeParent,
   describeOpposedUpdates,
@@ -16,11 +14,12 @@ import {
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
 import { argumentsOf, describe, nameOf } from '../source/nodes.js';
-import { oncePerService, type PhpCode } from '../trace/code.js';
+import type { PhpCode } from '../trace/code.js';
+import { reachOf, tablesReadBy } from '../trace/reads.js';
 import { surveyOf } from '../trace/traces.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
 import { mayPrecede, rootOf, loopsAround, type Level, type Step } from '../trace/steps.js';
-import { classOf } from '../trace/types.js';
+import { findTimedColumns, hasUniqueKey } from '../trace/tables.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import { ask, type ScopePlan } from './plan-state.js';
 
@@ -31,7 +30,9 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   const changes = findRowChanges(code, steps, findPendingChanges(plan));
   const points = plan.partial?.points ?? [];
   const deadlock =
-    findOpposedUpdates(changes, points) ?? (code.isOnMysql ? findChildBeforeParent(changes, points) : null);
+    findOpposedUpdates(changes, points) ??
+    findOpposedInserts(code, changes, points) ??
+    (code.isOnMysql ? findChildBeforeParent(changes, points) : null);
   if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
   checkVisibility(plan, changes);
   if (code.isOnMysql) return checkSnapshot(plan);
@@ -45,29 +46,23 @@ function askAbout(plan: ScopePlan, { kind, text, choice }: HazardQuestion): void
   ask(plan, [kind], text, [choice]);
 }
 
-/** A count after a write sees the writes of other calls today, and would miss them until they commit. */
+/** A count or a search after a write sees the writes of other calls today, and would miss them until they commit. */
 function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
-  const keyOf = oncePerText((name) => toTableKey(shortName(name)));
   for (const read of plan.steps.filter(({ kind }) => kind === 'read')) {
-    const text = sourceOf(read.file, read.frame.caller === null ? read.node : read.frame.fn);
-    if (
-      !/^(?:count|findBy\w*|matching)$/.test(nameOf(read.file, read.node)) &&
-      !/['"\s>](?:COUNT|SUM|MAX|MIN|AVG|EXISTS) ?\((?!\$)/i.test(text)
-    )
-      continue;
-    const receiver = fieldOf(read.node, 'object') ?? read.node;
-    const owners = [read.frame.self, classOf(plan.code.project, { file: read.file, node: receiver })].map((name) =>
-      shortName(name ?? ''),
-    );
-    const tables = new Set(
-      [...owners, ...(text.match(/\w+/g) ?? [])].map((word) =>
-        keyOf(word.replace(/^Doctrine|Repository(?:Interface)?$/g, '')),
-      ),
-    );
-    const change = changes.find(
-      ({ step, table, entity }) =>
-        (tables.has(table) || tables.has(keyOf(entity?.name ?? table))) &&
-        step.index < read.index &&
+    if (plan.isInFlush === true) {
+      // Every flush fires a listener, so any table may have been written.
+      if (reachOf(read) === 'row') continue;
+      return askAbout(plan, toVisibilityQuestion('a flush', describe(read)));
+    }
+    const earlier = changes.filter(({ step }) => step.index < read.index);
+    const reach = earlier.length === 0 ? 'row' : reachOf(read);
+    if (reach === 'row') continue;
+    const tables = tablesReadBy(plan.code, read);
+    const change = earlier.find(
+      ({ step, kind, table, entity }) =>
+        (reach === 'set' || kind === 'insert') &&
+        step.kind !== 'read' &&
+        (tables.has(table) || tables.has(toTableKey(shortName(entity?.name ?? table)))) &&
         isNewlyJoined(step, read) &&
         !isCommittedBetween(plan.partial?.points ?? [], step, read),
     );
@@ -124,6 +119,17 @@ function findOpposedUpdates(changes: readonly RowChange[], points: readonly Comm
   return pair === null ? null : describeOpposedUpdates(...pair);
 }
 
+function findOpposedInserts(
+  code: PhpCode,
+  changes: readonly RowChange[],
+  points: readonly CommitPoint[],
+): string | null {
+  const inserts = changes.filter(({ kind }) => kind === 'insert');
+  const pair = findPair(inserts, points, (one, other) => one.table === other.table && hasUniqueKey(code, other));
+  if (pair === null) return null;
+  return `${[...new Set(pair)].join(' and ')} can insert several rows with a unique key. Two calls that insert the same values in opposite order deadlock.`;
+}
+
 function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
   if (commitTogether(step, other.step)) return keys().some((key) => key.includes(VARYING));
   // An entity's key holds the id that it was loaded by.
@@ -160,20 +166,6 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
   );
   return pair === null ? null : describeChildBeforeParent(...pair);
 }
-
-/** The columns whose default is the time, from the migrations and SQL files of a service. */
-const findTimedColumns = oncePerService(({ context: { workspace, service } }) =>
-  workspace
-    .files()
-    .filter((file) => /\.sql$|migration.*\.php$/i.test(file) && isInFolder(file, service.root))
-    .flatMap((file) => (workspace.read(file) ?? '').split(/\b(?:CREATE|ALTER) TABLE\s+(?:IF NOT EXISTS\s+)?/i).slice(1))
-    .filter((text) => /\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/i.test(text))
-    .flatMap((text) =>
-      [...text.matchAll(/(\w+)\W*\s(?:TIMESTAMP|SET\s)[^,;]*?\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/gi)].map(
-        ([, column = '']) => ({ table: toTableKey(/(\w+)\W*\s/.exec(text)?.[1] ?? ''), column: toTableKey(column) }),
-      ),
-    ),
-);
 
 /** Doctrine inserts each mapped column, so a default applies only to one that the insert leaves out. */
 function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {

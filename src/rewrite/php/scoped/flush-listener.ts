@@ -9,6 +9,7 @@ import type { Imports } from '../source/imports.js';
 import { indentAt, insert, startsLine } from '../source/layout.js';
 import { bodyOf, contains, describe, nameOf, type Located } from '../source/nodes.js';
 import { toRegion } from '../source/region.js';
+import { isLockingRead } from '../trace/row-changes.js';
 import { surveyOf, traceRegion } from '../trace/traces.js';
 import { isWrite, rootOf, type Step } from '../trace/steps.js';
 
@@ -40,9 +41,9 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     index: -1,
     transactions: [],
   };
-  const write = steps.find(isWrite);
+  const write = steps.find((step) => isWrite(step) || isLockingRead(step));
   if (write !== undefined) {
-    const cause = `${describe(write)} would write while the rows of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
+    const cause = `${describe(write)} would lock rows while those of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
     const { kind, text, choice } = toDeadlockQuestion(cause, false);
     ask(plan, [kind], text, [choice]);
   }

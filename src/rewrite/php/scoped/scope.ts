@@ -8,7 +8,7 @@ import { findStoredCalls, isThroughPort, rewritePortCall, type StoredCalls } fro
 import { stepsBelow } from './client-calls.js';
 import { renderClientRoutes } from '../../../templates/symfony/client-route.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';
-import { checkConsumer, checkMessage } from '../rules/messages.js';
+import { checkConsumer, checkMessage, noteUnseenFields } from '../rules/messages.js';
 import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkSends } from '../rules/sends.js';
 import { checkConnection } from '../rules/connection.js';
@@ -48,6 +48,7 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
     checkMessage(plan, message);
     checkConsumer(plan, message);
   }
+  if (clientCalls.length > 0) noteUnseenFields(plan, "the client's message");
   checkDeferredHandlers(plan);
   checkMovable(plan.region, plan.verdict);
   checkTransaction(outer);

@@ -14,6 +14,7 @@ import {
   type Located,
 } from '../source/nodes.js';
 import type { PhpCode } from './code.js';
+import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
 import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow } from './external-calls.js';
 import { dropsLock, isDrop, lockUseOf } from './locks.js';
@@ -118,6 +119,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
   if (name === 'commitSoFar') return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
+  if (findCountedEntities(code, call).length > 0) return ['read'];
   const isDoctrine = isOfDoctrine(call, resolved);
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
   if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))

@@ -38,6 +38,7 @@ export function findRowChanges(code: PhpCode, steps: readonly Step[], pending: r
     ...pending.map((change) => readEntityChange(code, change, flushes[0])),
     ...steps.map((step) => (step.kind === 'change' ? readEntityChange(code, step, flushOf(step)) : null)),
     ...steps.map((step) => (step.kind === 'statement' ? readStatement(step) : null)),
+    ...steps.filter(isLockingRead).map(readLock),
   ]
     .filter((change) => change !== null)
     .toSorted((a, b) => a.step.index - b.step.index);
@@ -112,6 +113,22 @@ function readStatement(step: Step): RowChange | null {
   };
 }
 
+export function isLockingRead({ kind, file, node }: Step): boolean {
+  return (
+    kind === 'read' && /\bFOR\s+(?:NO\s+KEY\s+)?UPDATE\b(?!\s+SKIP)|\bPESSIMISTIC_WRITE\b/i.test(sourceOf(file, node))
+  );
+}
+
+/** A read that locks its rows holds them as an update does. */
+function readLock(step: Step): RowChange {
+  const text = sourceOf(step.file, step.node);
+  const [, sqlTable, table = sqlTable ?? ''] = /\bFROM\s+([\w."`\\]+)|(\w+)::class/i.exec(text) ?? [];
+  const keys = criteriaOf(step, text)
+    .map((node) => expand({ ...step, node }))
+    .filter((key) => key.includes('$'));
+  return { source: step, step, kind: 'update', table: normalize(table), keys: () => keys, entity: null, text };
+}
+
 /** Of `executeStatement('UPDATE … SET a = ? WHERE id = ?', [$a, $id])`, returns `$id`. In doubt, the whole call. */
 function criteriaOf({ file, node }: Level, text: string): readonly PhpNode[] {
   const method = nameOf(file, node);
@@ -157,7 +174,7 @@ function originsOf(level: Level, depth = 0): readonly Level[] {
 }
 
 /** Returns the text of an expression with each variable replaced by its origin. */
-function expand(level: Level, depth = 0): string {
+export function expand(level: Level, depth = 0): string {
   const origin = originsOf(level).at(-1) ?? level;
   const { file, node } = origin;
   if (node.type === 'variable_name') return isLoopVariable(origin) ? VARYING : sourceOf(file, node);

@@ -53,6 +53,33 @@ final class Runner
         ];
     }
 
+    /** Runs each request of the standard input. Before each statement it prints `null`, and waits for a line. */
+    public function serve(Kernel $kernel): void
+    {
+        $this->connection->executeStatement("SET oracle.fault = ''; SET deadlock_timeout = '20ms'; SET synchronous_commit = off");
+        echo $this->connection->fetchOne('SELECT pg_backend_pid()'), "\n";
+        $GLOBALS['statementObserver'] = static function (string $moment): void {
+            if ('before' === $moment) {
+                echo "null\n";
+                fgets(STDIN);
+            }
+        };
+        while (false !== ($line = fgets(STDIN))) {
+            [$class, $arguments] = json_decode($line);
+            $this->doctrine->resetManager();
+            $this->recorder->start(null);
+            $error = null;
+            try {
+                $kernel->getContainer()->get($class)->handle(...$arguments);
+            } catch (\Throwable $error) {
+            }
+            $kernel->terminate(new Request(), new Response());
+            $isOpen = $this->connection->isTransactionActive();
+            $this->endTransactions();
+            echo json_encode(['error' => $error?->getMessage(), 'isOpen' => $isOpen, 'sent' => $this->recorder->sent]), "\n";
+        }
+    }
+
     private function prepare(?string $fault): void
     {
         $this->doctrine->resetManager();

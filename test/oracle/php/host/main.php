@@ -3,6 +3,7 @@
 declare(strict_types=1);
 
 // Runs the cases of a JSON file in a project, and prints their outcomes as JSON: php main.php <project> <cases>
+// Without a file it runs the requests of pair.ts.
 
 use App\Kernel;
 use Oracle\Runner;
@@ -37,5 +38,9 @@ final class OracleKernel extends Kernel
 $kernel = new OracleKernel('prod', false);
 $kernel->boot();
 $runner = $kernel->getContainer()->get(Runner::class);
+if (!isset($argv[2])) {
+    $runner->serve($kernel);
+    exit;
+}
 $cases = json_decode(file_get_contents($argv[2]), true, 512, JSON_THROW_ON_ERROR);
 echo json_encode(array_map(static fn (array $case): array => $runner->run($kernel, $case), $cases), JSON_THROW_ON_ERROR);

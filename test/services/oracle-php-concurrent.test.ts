@@ -1,0 +1,41 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { shapes, works, type ConcurrentProgram } from '../oracle/php/concurrent-programs.js';
+import { runConcurrently, type Verdict } from '../oracle/php/concurrent.js';
+import { createHost } from '../oracle/php/host.js';
+import { repetitions } from '../repetitions.js';
+import { service } from './service.js';
+
+const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
+const allWorks = Object.keys(works) as ConcurrentProgram['work'][];
+const handlers = (Object.keys(shapes) as ConcurrentProgram['shape'][]).filter((shape) => shape !== 'listener');
+
+async function expectAllTold(kinds: Parameters<typeof runConcurrently>[1]): Promise<readonly Verdict[]> {
+  const host = await createHost(php.url, postgres.url);
+  onTestFinished(() => host.close());
+  const verdicts = await runConcurrently(host, kinds, [0, ...repetitions(1, 3, 6)]);
+  const faults = verdicts.flatMap(({ shape, work, refusal, hasShape, questions, differences }) =>
+    [
+      ...(hasShape && refusal === null ? [] : [`not rewritten in this shape (${refusal})`]),
+      ...differences.filter((each) => !questions.includes(each)).map((each) => `not told of ${each}`),
+      ...questions
+        .filter((each) => work === 'nothing' && /deadlock|visibility/.test(each))
+        .map((each) => `needless ${each}`),
+    ].map((fault) => `${shape}, ${work}: ${fault}`),
+  );
+  expect(faults).toEqual([]);
+  return verdicts;
+}
+
+describe.skipIf(!php.available || !postgres.available)('the PHP oracle, with two requests at once', () => {
+  it('finds no difference in handlers that no question tells of', async () => {
+    const verdicts = await expectAllTold(handlers.flatMap((shape) => allWorks.map((work) => ({ shape, work }))));
+    expect(new Set(verdicts.flatMap(({ differences }) => differences))).toEqual(new Set(['visibility', 'deadlock']));
+  });
+
+  it.each([...new Set(['nothing', 'count', ...repetitions(...allWorks)] as const)])(
+    'nor in a listener: %s',
+    async (work) => {
+      await expectAllTold([{ shape: 'listener', work }]);
+    },
+  );
+});
