@@ -45,7 +45,8 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   // Marked rows cannot be taken back, so git is checked first.
   await assertCanSave(context.cwd, options, [evidenceFile]);
   const { instant } = plan;
-  const result = await outbox.cutOver({ instant, unnoted: options.unnoted ?? null }, batchOptions(run, 'rows changed'));
+  const order = { instant, unnoted: options.unnoted ?? null, clears: process.env['OUTBOX_CLEAR_SENT'] === 'on' };
+  const result = await outbox.cutOver(order, batchOptions(run, 'rows changed'));
   out.progress(null);
   // Another service that shares the table may have marked the rows already.
   const last = recordsOf(run).findLast(

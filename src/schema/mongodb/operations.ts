@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
-import { chooseInstant, handOverTime, instantIn, markOf, sortBacklog, type Backlog } from '../operations/cut-over.js';
+import { chooseInstant, instantIn, markOf, sortBacklog, type Backlog } from '../operations/cut-over.js';
 import type { FailedMessage, RetrySelection } from '../operations/failed.js';
 import { cutOverMark, droppedMark, handedOverMark, sendNotes } from '../operations/figures.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations/operations.js';
@@ -249,10 +249,11 @@ function cutOver(
         },
         request,
       ),
-    async cutOver({ instant, unnoted }, options) {
+    async cutOver({ instant, unnoted, clears = false }, options) {
+      const clearing = clears ? { payload: '{}', delivery: '$$REMOVE' } : {};
       const { close, deliver } = sortBacklog(unnoted);
-      const mark = setting(outbox, { status: 'sent', sent_at: '$$NOW', last_error: markOf(instant) });
-      const handOver = setting(outbox, { occurred_at: new Date(handOverTime(instant)), last_error: handedOverMark });
+      const mark = setting(outbox, { status: 'sent', sent_at: '$$NOW', last_error: markOf(instant), ...clearing });
+      const handOver = setting(outbox, { occurred_at: new Date(instant), last_error: handedOverMark });
       const marked = await inBatches(outbox, rowsOf(instant, close), mark, options);
       const handedOver = await inBatches(outbox, rowsOf(instant, deliver), handOver, options);
       return { marked, handedOver, rest: await readBacklog(instant) };

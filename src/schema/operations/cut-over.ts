@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { changeRows, type BatchOptions, type RowChange } from './batches.js';
 import { cutOverMark, handedOverMark, sendNotes } from './figures.js';
@@ -37,6 +38,8 @@ export interface CutOverOrder {
   readonly instant: string;
   /** Null: such rows stay as they are. */
   readonly unnoted: UnnotedChoice | null;
+  /** Whether the rows that it closes lose their payload and their delivery. */
+  readonly clears?: boolean;
 }
 
 export interface CutOverResult {
@@ -79,7 +82,7 @@ export interface CutOverRows {
 
 export function planCutOver(table: OperatedTable, request: CutOverRequest): Promise<CutOverPlan> {
   const rows: CutOverRows = {
-    now: () => databaseNow(table),
+    now: () => nextStorableTime(table),
     oldestWaiting: (types) => oldestWaiting(table, types),
     findPublished: (instant) => findPublished(table, instant),
     readBacklog: (instant) => readBacklog(table, instant),
@@ -163,12 +166,19 @@ export function sortBacklog(
   };
 }
 
-/**
- * The new `occurred_at` of a row that is left to the relay. Every relay, also an older one, then finds it among the rows
- * after the cut-over. It is a whole second, which Doctrine's columns can hold.
- */
-export function handOverTime(instant: string): number {
-  return Math.ceil(Date.parse(instant) / 1000) * 1000;
+/** Rounds a time up to one that `occurred_at` can hold. Doctrine's columns hold whole seconds. */
+function toStorableTime({ live }: OperatedTable, time: number): number {
+  const digits = live.columns.find(({ name }) => name === 'occurred_at')?.fractionalDigits ?? 3;
+  const step = 10 ** Math.max(0, 3 - digits);
+  return Math.ceil(time / step) * step;
+}
+
+/** Waits for such a time. A row that is stored afterwards cannot look older, and so cannot overtake those handed over. */
+async function nextStorableTime(table: OperatedTable): Promise<number> {
+  const now = await databaseNow(table);
+  const time = toStorableTime(table, now);
+  if (time > now) await pause(time - now);
+  return time;
 }
 
 const isOfKind: Readonly<Record<keyof Backlog, string>> = {
@@ -180,7 +190,7 @@ const isOfKind: Readonly<Record<keyof Backlog, string>> = {
 /** Closes the rows that were sent, and leaves the missed ones to the relay. It can be stopped and run again with the same instant. */
 export async function cutOver(
   table: OperatedTable,
-  { instant, unnoted }: CutOverOrder,
+  { instant, unnoted, clears = false }: CutOverOrder,
   options: BatchOptions,
 ): Promise<CutOverResult> {
   const { name, words } = table;
@@ -190,13 +200,16 @@ export async function cutOver(
     where: `status = 'pending' AND occurred_at < ${words.moment}${own} AND (${kinds.map((kind) => isOfKind[kind]).join(' OR ')})`,
     bindings: [Date.parse(instant), ...types],
   });
+  const hasDelivery = table.live.columns.some((column) => column.name === 'delivery');
+  const clearing = clears ? `, payload = '{}'${hasDelivery ? ', delivery = NULL' : ''}` : '';
   const closing = {
-    statement: `UPDATE ${name} SET status = 'sent', sent_at = ${words.now}, last_error = ?`,
+    statement: `UPDATE ${name} SET status = 'sent', sent_at = ${words.now}, last_error = ?${clearing}`,
     values: [markOf(instant)],
   };
+  // With this time every relay, also an older one, finds them first among the rows after the cut-over.
   const handingOver = {
     statement: `UPDATE ${name} SET occurred_at = ${words.moment}, last_error = ?`,
-    values: [handOverTime(instant), handedOverMark],
+    values: [toStorableTime(table, Date.parse(instant)), handedOverMark],
   };
   // Closing comes first: the search for missed rows then has few others to pass.
   const marked = await changeRows(table, { ...closing, ...rowsOf(close) }, options);
