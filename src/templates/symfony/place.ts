@@ -52,6 +52,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/OutboxMessageFactory.php',
     'Storage/OutboxRepository.php',
     'Storage/OutboxRow.php',
+    'Storage/PayloadCipher.php',
     'Storage/WrittenEntities.php',
   ],
   inbox: [

@@ -117,6 +117,9 @@ final class Relay
                 }
                 $this->repository->markSent($sent);
                 $this->backPressure?->markDropped($dropped);
+                if ($options->clearsSent) {
+                    $this->table->clearPayloads([...$sent, ...array_column($dropped, 'id')]);
+                }
                 $this->recordFailures($options);
 
                 return \count($rows);

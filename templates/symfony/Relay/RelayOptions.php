@@ -25,6 +25,7 @@ final class RelayOptions
         public array $lowPriorityTypes,
         public int $lowPriorityLagMs,
         public float $lowPriorityRate,
+        public bool $clearsSent,
     ) {
         if ('redis' === $leader && 1 !== preg_match('/^(redis|valkey)s?:/', $leaderUrl)) {
             throw new \InvalidArgumentException(
@@ -64,6 +65,7 @@ final class RelayOptions
             preg_split('/[\s,]+/', $read('OUTBOX_LOW_PRIORITY_TYPES'), -1, \PREG_SPLIT_NO_EMPTY),
             $number('OUTBOX_LOW_PRIORITY_LAG_MS', 60000),
             self::rate($read('OUTBOX_LOW_PRIORITY_RATE')),
+            'on' === $word('OUTBOX_CLEAR_SENT', 'off', 'on'),
         );
     }
 

@@ -17,6 +17,7 @@ use App\Outbox\Routing\NestedClasses;
 use App\Outbox\Routing\Whitelist;
 use App\Outbox\Storage\DoctrineOutboxRepository;
 use App\Outbox\Storage\OutboxMessageFactory;
+use App\Outbox\Storage\PayloadCipher;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 
 /** Tests a relay that has only the probe on its whitelist and no real transport, so other rows stay as they are. */
@@ -27,6 +28,7 @@ final class RelayChecks
         private OutboxChecks $rows,
         private DoctrineOutboxRepository $table,
         private Transactions $transactions,
+        private ?PayloadCipher $cipher = null,
     ) {}
 
     public function relay(): void
@@ -49,7 +51,7 @@ final class RelayChecks
         $metrics = new Metrics($this->table, $whitelist);
         $relay = new Relay(
             $this->table,
-            new OutboxMessageFactory($whitelist, new NestedClasses($whitelist)),
+            new OutboxMessageFactory($whitelist, new NestedClasses($whitelist), null, $this->cipher),
             $whitelist,
             new Publisher($transports, $whitelist, $this->transactions, new AmqpConfirms()),
             new Outages(),

@@ -17,6 +17,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
     private const TABLE = 'outbox';
     private const IS_PARTITIONED = false;
 
+    /** A longer payload is read only when its turn comes, so that a batch stays within PHP's memory limit. */
+    private const MAX_INLINE_LENGTH = 32_000;
+
     public function __construct(
         private EntityManagerInterface $entityManager,
         private Sql $sql,
@@ -143,6 +146,12 @@ final class DoctrineOutboxRepository implements OutboxRepository
         $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = NULL");
     }
 
+    /** @param string[] $ids */
+    public function clearPayloads(array $ids): void
+    {
+        $this->update($ids, "payload = '{}'", [], "AND status = 'sent'");
+    }
+
     public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
     {
         $this->update(
@@ -219,25 +228,29 @@ final class DoctrineOutboxRepository implements OutboxRepository
     /** @return list<OutboxRow> */
     private function lock(string $table, string $condition, array $values = []): array
     {
+        $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
+        $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id,
-            {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
+            CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')}
             FROM $table
             WHERE status = 'pending' AND available_at <= {$this->now()} AND $condition {$this->sql->skipLocked()}",
             $values,
         );
 
-        return array_map(
-            static fn(array $row) => OutboxRow::create(
-                EventId::fromHex($row[0]),
-                $row[1],
-                $row[2],
-                $row[3],
-                $row[4],
-                (int) $row[5],
-                (int) $row[6],
-            ),
-            $rows,
+        return array_map(function (array $columns): OutboxRow {
+            [$hex, $type, $aggregate, $aggregateId, $json, $attempts, $age] = $columns;
+            $id = EventId::fromHex($hex);
+            $row = OutboxRow::create($id, $type, $aggregate, $aggregateId, $json ?? '', (int) $attempts, (int) $age);
+
+            return null === $json ? $row->loadLazily(fn(): string => $this->readPayload($id)) : $row;
+        }, $rows);
+    }
+
+    private function readPayload(string $id): string
+    {
+        return (string) $this->connection()->fetchOne(
+            "SELECT {$this->sql->json('payload')} FROM {$this->table()} WHERE id = {$this->sql->id($id)}",
         );
     }
 

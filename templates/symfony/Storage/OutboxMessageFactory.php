@@ -31,6 +31,7 @@ final class OutboxMessageFactory
         private Whitelist $whitelist,
         private NestedClasses $nestedClasses,
         private ?Aggregates $aggregates = null,
+        private ?PayloadCipher $cipher = null,
     ) {}
 
     public function create(string $id, Envelope $envelope, Destination $destination): OutboxRow
@@ -38,9 +39,8 @@ final class OutboxMessageFactory
         $message = $envelope->getMessage();
         try {
             $data = Encoder::encode([] === $destination->transports ? $message : $this->toPublished($message, $id));
-            $payload = Encoder::toJson(
-                ['message' => $data, 'stamps' => self::encodeStamps($envelope)] + $destination->toPayload(),
-            );
+            $content = ['message' => $data, 'stamps' => self::encodeStamps($envelope)];
+            $payload = Encoder::toJson($this->encrypt($content) + $destination->toPayload());
         } catch (\Exception $error) {
             throw new \InvalidArgumentException(
                 sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()),
@@ -57,6 +57,9 @@ final class OutboxMessageFactory
     public function restore(OutboxRow $row): array
     {
         $payload = json_decode($row->payload, true, 512, \JSON_THROW_ON_ERROR);
+        if (isset($payload['encrypted'])) {
+            $payload += $this->decrypt($payload['encrypted']);
+        }
         if (!isset($payload['message'], $payload['stamps'])) {
             throw new \UnexpectedValueException('The payload lacks "message" or "stamps".');
         }
@@ -91,6 +94,27 @@ final class OutboxMessageFactory
         ]);
 
         return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
+    }
+
+    private function encrypt(array $content): array
+    {
+        return null === $this->cipher
+            ? $content
+            : ['encrypted' => base64_encode($this->cipher->encrypt(Encoder::toJson($content)))];
+    }
+
+    private function decrypt(string $encrypted): array
+    {
+        if (null === $this->cipher) {
+            throw new \LogicException(
+                sprintf('The row is encrypted. Make "%s" an alias of your cipher.', PayloadCipher::class),
+            );
+        }
+        $content = json_decode($this->cipher->decrypt(base64_decode($encrypted)), true);
+
+        return \is_array($content)
+            ? $content
+            : throw new \UnexpectedValueException("The cipher did not return the row's JSON. Check its key.");
     }
 
     /** Returns the message's integration event, if it has one. */

@@ -10,6 +10,8 @@ final class OutboxRow
     /** What the row is inserted with in `last_error`: see LegacyNotes. */
     public ?string $legacyNote = null;
 
+    private ?\Closure $readPayload = null;
+
     private function __construct(
         public string $id,
         public string $type,
@@ -31,5 +33,21 @@ final class OutboxRow
         int $ageInSeconds = 0,
     ): self {
         return new self($id, $type, $aggregateType, $aggregateId, $payload, $attempts, $ageInSeconds);
+    }
+
+    /** Makes each use of `$payload` call $read, so that a batch does not hold all its large payloads in memory. */
+    public function loadLazily(\Closure $read): self
+    {
+        $this->readPayload = $read;
+        unset($this->payload);
+
+        return $this;
+    }
+
+    public function __get(string $name): string
+    {
+        return 'payload' === $name
+            ? ($this->readPayload)()
+            : throw new \LogicException(sprintf('A row of the outbox has no property "%s".', $name));
     }
 }
