@@ -57,6 +57,8 @@ const inboxScopeFiles = [
   'legacy-send.ts',
   'note-rows.ts',
   'process-wide.ts',
+  'payload-cipher.ts',
+  'row-batches.ts',
   'run.ts',
   'scope-metrics.ts',
   'scope-reports.ts',

@@ -52,6 +52,7 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   // An outbox without the code of withOutbox has no delivery.ts yet.
   const files = placeWithImports({ service, tables, style }, [
     'delivery.ts',
+    'payload-cipher.ts',
     ...(service.runtime === undefined ? [] : ['route-types.ts']),
   ]);
   const targets = new Set(['relay/main.ts', ...(hasModule ? ['relay/relay.module.ts'] : [])]);

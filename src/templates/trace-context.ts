@@ -50,8 +50,8 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
       '$&  /** The trace context in which the event was stored. */\n  readonly traceparent: string | null;\n',
     ],
   ],
-  'outbox/relay/rows.ts': [['payload::text AS payload', '$&, traceparent']],
-  'outbox/relay/rows.mysql.ts': [['${payloadBytes} AS payload', '$&, traceparent']],
+  'outbox/relay/rows.ts': [[' AS bytes', '$&, traceparent']],
+  'outbox/relay/rows.mysql.ts': [[' AS bytes', '$&, traceparent']],
   'outbox/relay/destinations.ts': [
     ["import type { Route } from '../routes.js';\n", "$&import { untraced } from '../trace-context.js';\n"],
     ["from './publisher.js';\n", "$&import { withTrace, withTracedHeaders } from './traced-route.js';\n"],

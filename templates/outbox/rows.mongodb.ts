@@ -1,4 +1,5 @@
 import { collectionOf, type Transaction } from './database.mongodb.js';
+import { toBatches } from './row-batches.js';
 import type { OutboxRow } from './types.js';
 
 const outbox = 'outbox';
@@ -33,12 +34,17 @@ interface InboxDocument {
   readonly last_duplicate_at: Date | null;
 }
 
+/** Inserts the rows in their order. */
+export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
+  for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
+}
+
 /**
  * Inserts the documents by one command, in their order. They are written as updates, since only these have the times of the
  * database: the clocks of several services do not agree. No document meets the condition, so that an event which is there
  * already is a duplicate key.
  */
-export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
+async function insertBatch(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
   const inserts = rows.map(({ id, aggregateType, aggregateId, type, payload, delivery, note = null }) => {
     const fields = {
       aggregate_type: aggregateType,

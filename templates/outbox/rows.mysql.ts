@@ -1,3 +1,4 @@
+import { toBatches } from './row-batches.js';
 import { run, type Handle } from './run.js';
 import type { OutboxRow } from './types.js';
 
@@ -10,8 +11,13 @@ const utf8 = 'CONVERT(UNHEX(?) USING utf8mb4)';
 /** The id is stored as 16 bytes. Both times are the database's, in UTC: the clocks of several services do not agree, nor the time zones of their sessions. */
 const row = `?, UNHEX(REPLACE(?, '-', '')), ?, ${utf8}, ?, ${utf8}, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), 'pending'`;
 
+/** Inserts the rows in their order. */
+export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]): Promise<void> {
+  for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
+}
+
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
-export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
+async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({
     ...each,
     aggregateId: toHex(each.aggregateId),

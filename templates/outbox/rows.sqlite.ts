@@ -1,4 +1,5 @@
 import { run, type Transaction } from './database.js';
+import { toBatches } from './row-batches.js';
 import type { OutboxRow } from './types.js';
 
 const outbox = '"outbox"';
@@ -12,8 +13,13 @@ function toBytes(uuid: string): Buffer {
   return Buffer.from(uuid.replace(/-/g, ''), 'hex');
 }
 
-/** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
+/** Inserts the rows in their order. */
 export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
+  for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
+}
+
+/** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
+async function insertBatch(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
   // An older table has no column `delivery`, so it is named only if a row needs it.
   const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
   const insert = `INSERT INTO ${outbox} (${hasDelivery ? 'delivery, ' : ''}last_error, id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => (hasDelivery ? `(?, ${row})` : `(${row})`)).join(', ')}`;

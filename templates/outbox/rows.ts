@@ -1,3 +1,4 @@
+import { toBatches } from './row-batches.js';
 import { run, type Handle } from './run.js';
 import type { OutboxRow } from './types.js';
 
@@ -18,8 +19,13 @@ const insertCaptured = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id,
   SELECT id, "aggregateType", "aggregateId", note, type, delivery::jsonb, payload::jsonb, clock_timestamp(), clock_timestamp(), 'pending'
   FROM json_to_recordset($1::text::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, note text, type text, delivery text, payload text)`;
 
+/** Inserts the rows in their order. */
+export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]): Promise<void> {
+  for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
+}
+
 /** Inserts the rows in their order, by one statement. */
-export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
+async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({
     ...each,
     payload: toJsonb(each.payload),

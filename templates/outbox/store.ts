@@ -25,7 +25,7 @@ export async function store(transaction: Transaction, event: IntegrationEvent, e
   await storeAll(transaction, [{ event, ...entry }]);
 }
 
-/** Stores many events by one statement, in their order. Either all are stored or none. */
+/** Stores many events in their order, by as few statements as their size allows. After an error, roll back. */
 export async function storeAll(
   transaction: Transaction,
   entries: readonly (OutboxEntry & { readonly event: IntegrationEvent })[],

@@ -1,4 +1,5 @@
 import { collectionOf, inTransaction, type Database } from './database.mongodb.js';
+import { decryptColumn } from './payload-cipher.js';
 import type { OutboxDocument } from './rows.mongodb.js';
 
 const outbox = 'outbox';
@@ -22,6 +23,6 @@ export async function storedEvents(database: Database, type?: string): Promise<S
     type: each.message_type,
     aggregateType: each.aggregate_type,
     aggregateId: each.aggregate_id,
-    payload: JSON.parse(each.payload) as unknown,
+    payload: JSON.parse(decryptColumn(each.payload)) as unknown,
   }));
 }

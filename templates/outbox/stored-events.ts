@@ -1,4 +1,5 @@
 import { run } from './database.js';
+import { decryptColumn } from './payload-cipher.js';
 
 const outbox = '"outbox"';
 
@@ -19,5 +20,5 @@ export async function storedEvents(database: Parameters<typeof run>[0], type?: s
   const { rows } = await run<Omit<StoredEvent, 'payload'> & { readonly json: string }>(database, select);
   return rows
     .filter((row) => type === undefined || row.type === type)
-    .map(({ json, ...row }) => ({ ...row, payload: JSON.parse(json) as unknown }));
+    .map(({ json, ...row }) => ({ ...row, payload: JSON.parse(decryptColumn(json)) as unknown }));
 }

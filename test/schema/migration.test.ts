@@ -74,6 +74,7 @@ describe('the migration of the outbox', () => {
         'enlist',
         'capture',
         'delivery-column',
+        'row-batches',
         'run',
         'aggregate-id',
         'legacy-send',
@@ -85,6 +86,7 @@ describe('the migration of the outbox', () => {
         'scope-transaction',
         'driver-types',
         'driver',
+        'payload-cipher',
         'scope-metrics',
       ].map((name) => `src/outbox/${name}.ts`),
     ]);
@@ -96,7 +98,9 @@ describe('the migration of the outbox', () => {
       'src/outbox/rows.ts',
       'src/outbox/inbox.ts',
       'src/outbox/inbox-metrics.ts',
+      'src/outbox/row-batches.ts',
       'src/outbox/run.ts',
+      'src/outbox/payload-cipher.ts',
     ]);
   });
 
@@ -218,7 +222,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 11 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 13 } });
   });
 
   it('a second table of another name is known to the statements that both share', () => {

@@ -1,15 +1,7 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import path from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import type { TablesConfig } from '../../src/core/config.js';
+import { describe, expect, it } from 'vitest';
 import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
-import { createStatements, newTable, withoutDelivery } from '../../src/schema/create.js';
 import { sqlOperations } from '../../src/schema/operations/sql-operations.js';
 import { defaultTables } from '../../src/schema/tables.js';
-import { inLanguage } from '../../src/templates/javascript/convert.js';
-import { placeWithImports, renderOutboxFiles } from '../../src/templates/place.js';
-import { renderRelayFiles } from '../../src/templates/relay-files.js';
 import type { Delivery } from '../../templates/outbox/delivery.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
@@ -19,12 +11,11 @@ import type * as RelayModule from '../../templates/outbox/relay/relay.js';
 import type * as Rows from '../../templates/outbox/rows.js';
 import type * as StoredEvents from '../../templates/outbox/stored-events.js';
 import type { OutboxRow } from '../../templates/outbox/types.js';
-import { temporaryProject } from '../project.js';
+import { open } from './knex-service.js';
 import { connect, stacks } from './mongodb/project.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
-import { isHere, target, type Dialect } from './target.js';
-import { openKnex } from './with-knex.js';
+import { isHere } from './target.js';
 
 const mongodb = await service('mongodb');
 
@@ -99,43 +90,6 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
       error === null ? [{ id, payload, ...(text && { delivery }) }] : [],
     ),
   );
-}
-
-/** The generated CommonJS of a service on Knex, with its table. */
-async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: boolean) {
-  const at = await target(dialect);
-  const table = newTable(tables, 'outbox', dialect);
-  for (const statement of createStatements((hasDelivery ? table : withoutDelivery(table)).spec, table.options))
-    await at.run(statement);
-  const own = {
-    name: 'a',
-    root: '.',
-    orm: 'knex',
-    buses: [],
-    database: dialect,
-    migrations: null,
-    outbox: 'outbox',
-    databaseUrlEnv: 'URL',
-  } as const;
-  const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
-  const root = temporaryProject({});
-  mkdirSync(path.join(root, 'outbox/relay'), { recursive: true });
-  for (const { file, content } of [
-    ...renderOutboxFiles(own, tables, style, { hasDelivery }),
-    ...inLanguage(placeWithImports({ service: own, tables, style }, ['stored-events.ts']), style),
-    ...(dialect === 'sqlite'
-      ? []
-      : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
-  ])
-    writeFileSync(path.join(root, file), content);
-  symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-  const require = createRequire(path.join(root, 'outbox/index.js'));
-  const load = <Module>(file: string): Module => require(`./${file}`) as Module;
-  const knex = openKnex(at);
-  onTestFinished(() => knex.destroy());
-  const insert = (rows: readonly OutboxRow[]): Promise<void> =>
-    knex.transaction((transaction) => load<typeof Rows>('rows').insertRows(transaction as never, rows));
-  return { at, load, insert, database: knex as never, read: () => at.query('SELECT * FROM outbox ORDER BY id') };
 }
 
 describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured rows on %s', (dialect) => {

@@ -43,6 +43,8 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'run.ts',
       'integration-event.ts',
       'aggregate-id.ts',
+      'payload-cipher.ts',
+      'row-batches.ts',
       'legacy-send.ts',
       'send-notes.ts',
       'note-rows.ts',

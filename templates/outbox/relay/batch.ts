@@ -1,3 +1,4 @@
+import { decryptColumn } from '../payload-cipher.js';
 import { toTypeKey, type Breaker } from './breaker.js';
 import { destinationOf, type Destination } from './destinations.js';
 import { BrokerFault, DestinationFull, reasonOf, within, type Publisher } from './publisher.js';
@@ -21,6 +22,8 @@ export interface BatchResult {
 
 interface Item {
   readonly row: ClaimedRow;
+  /** The row in plain text. */
+  readonly message: ClaimedRow;
   readonly destination: Destination;
 }
 
@@ -62,8 +65,10 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
   const probes = findProbes(rows, breaker);
   for (const row of rows) {
     let destination: Destination | undefined;
+    let message: ClaimedRow;
     try {
-      destination = destinationOf(destinations, row);
+      message = decryptRow(row);
+      destination = destinationOf(destinations, message);
     } catch (error) {
       refused.push({ row, reason: reasonOf(error) });
       continue;
@@ -71,14 +76,22 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
     if (destination === undefined) {
       unknown.push(row);
     } else if (tried.has(destination.broker) || (probes.get(row.type) ?? row) !== row) {
-      heldBack.push({ row, destination });
+      heldBack.push({ row, message, destination });
     } else {
-      items.push({ row, destination });
+      items.push({ row, message, destination });
       if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0)
         tried.add(destination.broker);
     }
   }
   return { items, unknown, refused, heldBack };
+}
+
+function decryptRow(row: ClaimedRow): ClaimedRow {
+  const payload = decryptColumn(row.payload);
+  if (payload === row.payload) return row;
+  const stored = row.storedDelivery ?? 'null';
+  const delivery = decryptColumn(typeof stored === 'string' ? stored : Buffer.from(stored).toString());
+  return { ...row, payload, storedDelivery: delivery === 'null' ? null : delivery };
 }
 
 /**
@@ -118,13 +131,13 @@ async function doubt(
   return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, second];
 }
 
-async function publishOne({ row, destination }: Item, timeoutMs: number): Promise<Answer> {
+async function publishOne({ row, message, destination }: Item, timeoutMs: number): Promise<Answer> {
   try {
-    await within(timeoutMs, destination.deliver(row), 'the confirmation of the broker');
-    return { row, destination, kind: 'sent' };
+    await within(timeoutMs, destination.deliver(message), 'the confirmation of the broker');
+    return { row, message, destination, kind: 'sent' };
   } catch (error) {
     const kind = error instanceof DestinationFull ? 'full' : error instanceof BrokerFault ? 'broker' : 'message';
-    return { row, destination, kind, reason: reasonOf(error) };
+    return { row, message, destination, kind, reason: reasonOf(error) };
   }
 }
 

@@ -4,11 +4,18 @@ import type { OutboxMessage } from './publisher.js';
 export interface ClaimedRow extends OutboxMessage {
   /** The JSON in the column `delivery`, as text or as UTF-8. Missing if the table has no such column. */
   readonly storedDelivery?: string | Uint8Array | null;
+  /** The size of the payload. Above `maxInlineBytes` a claim leaves `payload` empty, and `readPayloads` gets it. */
+  readonly bytes?: number;
   /** Publishes so far that were begun and not confirmed. */
   readonly attempts: number;
   /** When it was stored, in milliseconds since 1970. */
   readonly occurredAt: number;
 }
+
+/** A claim reads no larger payload, so that a backlog of large messages does not fill the memory. */
+export const maxInlineBytes = 32_000;
+
+export type StoredPayload = Pick<ClaimedRow, 'id' | 'payload'>;
 
 /** Where a row stands. */
 export interface PlaceInOrder {

@@ -7,8 +7,10 @@ export interface RelayOptions {
    * the legacy publish, to subscribers that may not have had their inbox yet; they are never published.
    */
   readonly cutOverAt: Date;
-  /** `OUTBOX_BATCH_SIZE`: rows taken at once, all in memory: fewer, where messages are large. */
+  /** `OUTBOX_BATCH_SIZE`: rows taken at once; fewer, if together they exceed 16 MB. */
   readonly batchSize: number;
+  /** `OUTBOX_CLEAR_SENT`: with `on`, a row loses its payload and its delivery when it is marked as sent. */
+  readonly clearsSent?: boolean;
   /** `OUTBOX_PUBLISH_TIMEOUT_MS`: how long a batch waits for the broker; the rows are held that long. */
   readonly publishTimeoutMs: number;
   /**
@@ -94,6 +96,7 @@ export function readRelayOptions(
   const options: RelayOptions = {
     cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'], faults),
     batchSize: number('OUTBOX_BATCH_SIZE', 500),
+    clearsSent: word('OUTBOX_CLEAR_SENT', ['off', 'on']) === 'on',
     publishTimeoutMs: number('OUTBOX_PUBLISH_TIMEOUT_MS', 5_000),
     hold: word('OUTBOX_HOLD', ['lock', 'lease']),
     order: word('OUTBOX_ORDER', ['none', 'aggregate']),

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { collectionOf, inTransaction, type Database, type Transaction } from '../database.mongodb.js';
 import type { OutboxDocument } from '../rows.mongodb.js';
 import {
+  maxInlineBytes,
   sampleLimit,
   type ClaimedRow,
   type ClaimLimits,
@@ -10,6 +11,7 @@ import {
   type PlaceInOrder,
   type RowInOrder,
   type Sample,
+  type StoredPayload,
   type Unrouted,
   type UnsentRow,
   usualLeadId,
@@ -25,12 +27,15 @@ export const canLock: boolean = false;
 
 /** All times are the database's. */
 const isDue = { $expr: { $lte: ['$available_at', '$$NOW'] } };
+/** A payload that is no string must fail by itself, and not fail the claim. */
+const payloadSize = { $strLenBytes: { $convert: { input: '$payload', to: 'string', onError: '', onNull: '' } } };
 const fields = {
   _id: 0,
   id: '$_id',
   type: '$message_type',
   aggregateId: '$aggregate_id',
-  payload: 1,
+  payload: { $cond: [{ $gt: [payloadSize, maxInlineBytes] }, '', '$payload'] },
+  bytes: payloadSize,
   attempts: 1,
   occurredAt: { $subtract: ['$occurred_at', new Date(0)] },
 };
@@ -183,6 +188,26 @@ export async function markRowsSent(
     { session: transaction },
   );
   return matchedCount;
+}
+
+/** Reads the payloads that a claim has left out. */
+export async function readPayloads(
+  transaction: Transaction,
+  rowIds: readonly string[],
+): Promise<readonly StoredPayload[]> {
+  return read<StoredPayload>(transaction, [
+    { $match: { _id: { $in: rowIds } } },
+    { $project: { _id: 0, id: '$_id', payload: 1 } },
+  ]);
+}
+
+/** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
+export async function clearRows(transaction: Transaction, rowIds: readonly string[]): Promise<void> {
+  await documentsOf(transaction).updateMany(
+    { _id: { $in: rowIds }, status: 'sent' },
+    [{ $set: { payload: '{}' } }, { $unset: 'delivery' }],
+    { session: transaction },
+  );
 }
 
 export async function markRowsUnsent(

@@ -1,5 +1,6 @@
 import { run, type Database, type Transaction } from '../database.js';
 import {
+  maxInlineBytes,
   sampleLimit,
   type ClaimedRow,
   type ClaimLimits,
@@ -8,6 +9,7 @@ import {
   type PlaceInOrder,
   type RowInOrder,
   type Sample,
+  type StoredPayload,
   type Unrouted,
   type UnsentRow,
   usualLeadId,
@@ -28,6 +30,7 @@ const moment = "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)";
 const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 /** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
+const content = `IF(LENGTH(payload) > ${maxInlineBytes}, '', ${payloadBytes}) AS payload, LENGTH(payload) AS bytes`;
 
 /** The condition for these types, if there are any. */
 const ofTypes = (types: readonly string[]): string =>
@@ -45,7 +48,7 @@ const claim = (
   isFirstTry: boolean,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${content}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
@@ -59,7 +62,7 @@ const claimInOrder = (
   excluded: number,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${content}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
@@ -204,6 +207,22 @@ export async function markRowsSent(
     ...(leasedUntil === null ? [] : [leasedUntil]),
   ]);
   return affected;
+}
+
+/** Reads the payloads that a claim has left out. */
+export async function readPayloads(
+  transaction: Transaction,
+  rowIds: readonly string[],
+): Promise<readonly StoredPayload[]> {
+  const select = `SELECT ${idText} AS id, ${payloadBytes} AS payload FROM ${table} WHERE id IN (${marks(rowIds.length, idBytes)})`;
+  const { rows } = await run<WithBytes<StoredPayload>>(transaction, select, [...rowIds]);
+  return rows.map(({ id, payload }) => ({ id, payload: Buffer.from(payload).toString() }));
+}
+
+/** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
+export async function clearRows(transaction: Transaction, rowIds: readonly string[]): Promise<void> {
+  const clear = `UPDATE ${table} SET payload = '{}' WHERE id IN (${marks(rowIds.length, idBytes)}) AND status = 'sent'`;
+  await run(transaction, clear, [...rowIds].sort());
 }
 
 export async function markRowsUnsent(

@@ -1,5 +1,6 @@
 import { run, type Database, type Transaction } from '../database.js';
 import {
+  maxInlineBytes,
   sampleLimit,
   type ClaimedRow,
   type ClaimLimits,
@@ -8,6 +9,7 @@ import {
   type PlaceInOrder,
   type RowInOrder,
   type Sample,
+  type StoredPayload,
   type Unrouted,
   type UnsentRow,
   usualLeadId,
@@ -35,6 +37,8 @@ const followIndex = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit'
  */
 const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', $1, true), ${followIndex}`;
 
+const content = `CASE WHEN octet_length(payload::text) > ${maxInlineBytes} THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes`;
+
 /**
  * Written so that the index on (status, occurred_at, available_at) serves it whole, also when a plan is made without the
  * values: the status is a literal, statement_timestamp() can be an index condition (clock_timestamp() can't), and types
@@ -42,7 +46,7 @@ const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_confi
  */
 const claim = (
   further: string,
-): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", ${content}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${further}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
@@ -59,7 +63,7 @@ const aggregate = "aggregate_type || ' ' || aggregate_id";
 /** Also those that are not due: they hold up the later ones of their aggregate. */
 const claimInOrder = (
   own: string,
-): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", ${content}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
     greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
@@ -202,6 +206,22 @@ export async function markRowsSent(
     withLease(rowIds, leasedUntil),
   );
   return affected;
+}
+
+/** Reads the payloads that a claim has left out. */
+export async function readPayloads(
+  transaction: Transaction,
+  rowIds: readonly string[],
+): Promise<readonly StoredPayload[]> {
+  const select = `SELECT id, payload::text AS payload FROM ${table} WHERE id = ANY (${ids})`;
+  const { rows } = await run<StoredPayload>(transaction, select, [JSON.stringify(rowIds)]);
+  return rows;
+}
+
+/** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
+export async function clearRows(transaction: Transaction, rowIds: readonly string[]): Promise<void> {
+  const clear = `UPDATE ${table} SET payload = '{}' WHERE id = ANY (${ids}) AND status = 'sent'`;
+  await run(transaction, clear, [JSON.stringify(rowIds)]);
 }
 
 export async function markRowsUnsent(

@@ -1,14 +1,22 @@
 import { inTransaction, type Database, type Transaction } from '../database.js';
 import { publishBatch, type BatchParts, type BatchResult } from './batch.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from './claimed-row.js';
+import { fitBatch } from './fit-batch.js';
 import { Frontier } from './frontier.js';
 import { partsOf, type Leading, type OptionalParts } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
-import { canLock, claimRows, holdAtMost, isAnyDue, leaseRows, markRowsSent, markRowsUnsent } from './rows.js';
+import {
+  canLock,
+  claimRows,
+  clearRows,
+  holdAtMost,
+  isAnyDue,
+  leaseRows,
+  markRowsSent,
+  markRowsUnsent,
+} from './rows.js';
 
 const longestRetryMs = 900_000;
-/** A batch has so many characters at most: all of it has to be confirmed in time. */
-const mostCharacters = 16_000_000;
 /** So many refused messages a relay remembers. */
 const mostRefused = 100_000;
 
@@ -104,7 +112,7 @@ export class Turns {
       order === 'none' || ordering === undefined
         ? await claimRows(transaction, { ...limits, from: this.frontier.from })
         : await ordering.claim(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
-    const rows = fitting(claimed);
+    const rows = await fitBatch(transaction, claimed);
     if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
     this.frontier.end(rows, rows.length >= this.batchSize);
     const refused = this.refusedIn(rows);
@@ -184,6 +192,8 @@ export class Turns {
       until,
       true,
     );
+    const closed = [...sent, ...dropped].map(({ id }) => id);
+    if (this.options.clearsSent === true && closed.length > 0) await clearRows(transaction, closed);
     const failures = this.failures(result).filter(isOwn);
     const done = new Set([...sent, ...dropped, ...failures].map(({ id }) => id));
     const untouched = (lease?.rows ?? [])
@@ -220,13 +230,6 @@ export class Turns {
 }
 
 const nothing: Turn = { sent: [], faulty: [], unknown: [], answered: [], down: [], heldBack: 0, late: 0 };
-
-/** The first rows, as many as go together: one at least. */
-function fitting<Row extends ClaimedRow>(rows: readonly Row[]): readonly Row[] {
-  let characters = 0;
-  const end = rows.findIndex(({ payload }, index) => (characters += payload.length) > mostCharacters && index > 0);
-  return end === -1 ? rows : rows.slice(0, end);
-}
 
 /** A message that was tried before, and one for comparison, if there is one. */
 type Doubtful = readonly [ClaimedRow, ...ClaimedRow[]];
