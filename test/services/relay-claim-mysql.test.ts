@@ -34,6 +34,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
           claimRows(manager, { from: new Date(0), batchSize: 1, isFirstTry: false, exceptTypes: [] }),
         );
         expect(first).toEqual({
+          bytes: 2,
           id: '00000000-0000-0000-0000-000000000001',
           type: 'order.placed',
           aggregateId: '1',

@@ -12,7 +12,7 @@ export async function fitBatch(
 ): Promise<readonly ClaimedRow[]> {
   let total = 0;
   const end = claimed.findIndex(({ bytes, payload, storedDelivery }, index) => {
-    total += Number(bytes ?? payload.length) + (storedDelivery?.length ?? 0); // some drivers give numbers as text
+    total += (bytes ?? payload.length) + (storedDelivery?.length ?? 0);
     return total > maxBatchBytes && index > 0;
   });
   const rows = end === -1 ? claimed : claimed.slice(0, end);

@@ -30,7 +30,8 @@ const moment = "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)";
 const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 /** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
-const content = `IF(LENGTH(payload) > ${maxInlineBytes}, '', ${payloadBytes}) AS payload, LENGTH(payload) AS bytes`;
+/** The size is a DOUBLE, because drivers may give a BIGINT as text. */
+const content = `IF(LENGTH(payload) > ${maxInlineBytes}, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes`;
 
 /** The condition for these types, if there are any. */
 const ofTypes = (types: readonly string[]): string =>

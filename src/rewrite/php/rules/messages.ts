@@ -43,7 +43,7 @@ function noteFields(plan: Plan, message: string): void {
       names.add(name);
       const held = type === null ? null : code.project.findClass(type);
       if (held !== null && held.node.type !== 'interface_declaration' && !isEntity(code, held))
-        for (const each of familyOf(code, held.name)) owners.add(each);
+        familyOf(code, held.name).forEach((each) => owners.add(each));
       else if (!PLAIN_TYPE.test(sourceOf(owner.file, fieldOf(node, 'type'))) && !/(?:^id|Id)s?$/.test(name))
         unseen.add(`'${name}'`);
     }
