@@ -29,6 +29,7 @@ import {
   type QueryStep,
   type Step,
 } from '../trace/trace.js';
+import { keyKindOf } from '../trace/unique-keys.js';
 import { mayConflict } from './mongodb-rules.js';
 import { isRepeatable } from './repeatable.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
@@ -46,8 +47,8 @@ export interface Hazards {
   readonly staleRead: string | null;
 }
 
-/** `isOpenAtStart`: the transaction begins before the first step, as that of an inbox does. */
-export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean): Hazards {
+/** `isOpenAtStart`: the transaction begins before the first step, as that of an inbox does. `keeps`: its work outlasts an error. */
+export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean, keeps = false): Hazards {
   const { database } = code.context.service;
   const all = steps
     .filter(isQuery)
@@ -64,7 +65,10 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
     return [];
   };
   return {
-    deadlock: findOpposedUpdates(findPair) ?? (isOnMysql(code) ? findSharedLock(findPair) : null),
+    deadlock:
+      findOpposedUpdates(findPair) ??
+      findOpposedInserts(code, findPair, keeps) ??
+      (isOnMysql(code) ? findSharedLock(findPair) : null),
     blindCheck: findBlindCheck(code, steps, all),
     tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
     staleRead: isOnMysql(code) ? findStaleRead(steps, isOpenAtStart) : null,
@@ -83,7 +87,7 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   const { code, steps, kind, verdict } = state;
   const ask = ({ kind: id, text, choice }: HazardQuestion): unknown =>
     verdict.ask(handlerQuestionId(state, id), text, [choice]);
-  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber');
+  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber', keeps);
   const retry =
     (deadlock !== null || mayConflict(state)) &&
     !keeps &&
@@ -155,6 +159,20 @@ function findOpposedUpdates(findPair: FindPair): string | null {
   return first === undefined || second === undefined
     ? null
     : describeOpposedUpdates(describe(first.step.node), describe(second.step.node));
+}
+
+/** An insert waits for the commit of whoever has inserted the same key. */
+function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): string | null {
+  const [first, second] = findPair((one, other) => {
+    if (one.kind !== 'insert' || other.kind !== 'insert' || one.table !== other.table) return false;
+    const key = keyKindOf(code, one);
+    // A handler that keeps its rows after a duplicate loses them in a deadlock, so there a key in doubt counts too.
+    const canCollide = key === 'unique' || (one === other && (key === 'natural' || (key === 'unknown' && keeps)));
+    return canCollide && (one.criteria.length === 0 || !isSameRow(one, other));
+  });
+  if (first === undefined || second === undefined) return null;
+  const inserts = [...new Set([first, second])].map(({ step }) => describe(step.node)).join(' and ');
+  return `${inserts} can insert several rows into one table. Two calls that share two values of a unique column in opposite order deadlock.`;
 }
 
 /** Whether two statements, or all rounds of one, find their rows by the same variables. */
