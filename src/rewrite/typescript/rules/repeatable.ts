@@ -2,6 +2,8 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
+import type { Code } from '../trace/code.js';
+import { isModel } from '../trace/models.js';
 import { calledBy } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { isPublish, isQuery, levelsOf, type QueryStep } from '../trace/trace.js';
@@ -13,6 +15,9 @@ const PURE_FUNCTIONS =
 const PURE_METHODS = /^(?:map|flatMap|filter|some|every|includes|join|split|slice|concat|trim|to[A-Z]\w*|getTime)$/;
 /** Packages that only build parts of a query. */
 const BUILDERS = /^(?:drizzle-orm|kysely|typeorm|sequelize|knex|mongodb|mongoose)\b/;
+/** Calls that an instance of Sequelize or a document of Mongoose does not have, or that do not look at its state. */
+const STATIC_CALL =
+  /^\s*\.(?:create|bulk(?:Create|Write)|upsert|query|insertMany|find\w+|(?:update|delete)(?:One|Many))\b/;
 const MAX_DEPTH = 4;
 
 /**
@@ -25,7 +30,12 @@ export function isRepeatable(state: PlanState): boolean {
   const isHandedIn = findings.some(({ writes }) =>
     writes.some(({ transaction }) => transaction !== null && !queries.some(({ action }) => action === 'transaction')),
   );
-  if (!code.isJoined || isHandedIn || steps.some(({ kind }) => kind === 'external') || !queries.every(isStateless))
+  if (
+    !code.isJoined ||
+    isHandedIn ||
+    steps.some(({ kind }) => kind === 'external') ||
+    !queries.every((step) => isStateless(code, step))
+  )
     return false;
   if (queries.some(({ orm }) => findHooks(state, orm).length > 0)) return false;
   const iterations = steps
@@ -34,7 +44,7 @@ export function isRepeatable(state: PlanState): boolean {
   const known = new Set<ts.Node>([...iterations, ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call])]);
   const hasEffect = (roots: readonly ts.Node[], depth: number): boolean => {
     const isEffect = (node: ts.Node): boolean => {
-      const target = targetOf(node);
+      const target = assignedBy(node);
       if (target !== null) return !isLocal(target, roots);
       if (ts.isNewExpression(node))
         return !/^(?:Date|Map|Set|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(node.expression.getText());
@@ -54,19 +64,23 @@ export function isRepeatable(state: PlanState): boolean {
 }
 
 /** An entity remembers that it was saved, so a second run would skip its write. */
-function isStateless({ orm, node, root, action }: QueryStep): boolean {
+function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolean {
   if (action === 'read' || action === 'transaction') return true;
   if (
     orm.id === 'mikro-orm' ||
     /\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText())
   )
     return false;
-  const isModel = /(?:^|\.)(?:[A-Z]\w*|\w+Model|sequelize)$/.test(root.getText());
-  return isModel || (orm.id !== 'sequelize' && orm.id !== 'mongoose' && !/\.\$query\(/.test(node.getText()));
+  const callee = code.resolved(node)?.callee;
+  // A bulk builder of MongoDB can be executed only once.
+  if (/\.\$query\(/.test(node.getText()) || (callee?.kind === 'external' && callee.type === 'BulkOperation'))
+    return false;
+  if (orm.id !== 'sequelize' && orm.id !== 'mongoose') return true;
+  return isModel(code, root) || STATIC_CALL.test(node.getText().slice(root.end - node.getStart()));
 }
 
 /** Returns what a node assigns, counts up or deletes. */
-function targetOf(node: ts.Node): ts.Expression | null {
+export function assignedBy(node: ts.Node): ts.Expression | null {
   if (ts.isBinaryExpression(node)) return isAssignment(node) ? node.left : null;
   if (ts.isDeleteExpression(node)) return node.expression;
   const isUnary = ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node);
