@@ -14,6 +14,7 @@ import { capturePublishes } from './publish-rules.js';
 import { planEvents, type ScopeEvent } from './routes.js';
 import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkOutbox, checkService } from '../rules/service-rules.js';
+import { unseenFieldNotes } from '../rules/unseen-fields.js';
 import { renderSnippet } from './snippet.js';
 import { anchorsOf, covers, findSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
@@ -112,6 +113,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     followUps: [
       scopes.some(({ needs }) => needs.keeps) ? TOGETHER : ALL_OR_NOTHING,
       ...verdict.notes,
+      ...unseenFieldNotes(code, findings),
       ...bareBodyNotes(code, findings),
     ],
     answers: verdict.answered,

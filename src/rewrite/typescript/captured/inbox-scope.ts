@@ -14,6 +14,7 @@ import { findDatabase, writeDatabase } from './inbox/database.js';
 import { askAboutEffect, markIdempotent } from './inbox/idempotent.js';
 import { findDelivery, forwardDelivery } from './inbox/message.js';
 import { markOtherWrites } from './inbox/other-database.js';
+import { unseenFieldNotes } from '../rules/unseen-fields.js';
 import { checkRetries } from '../rules/retries.js';
 import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
 import { checkResult } from './inbox/result.js';
@@ -221,7 +222,11 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...events.flatMap((each) => each.file ?? []), ...edits.supportFiles()],
-    followUps: [hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING, ...verdict.notes],
+    followUps: [
+      hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING,
+      ...verdict.notes,
+      ...unseenFieldNotes(code, events.length > 0 ? findings : []),
+    ],
     answers: verdict.answered,
   };
 }

@@ -12,6 +12,7 @@ import { freeName, takenNames } from '../../../../editing/scope.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { refuse } from '../../../engine/refusal.js';
 import { findConnections } from '../../captured/broker-connections.js';
+import { unseenFieldNotes } from '../../rules/unseen-fields.js';
 import { isRewritable } from '../../stacks/supported.js';
 import { Code } from '../../trace/code.js';
 import { calledBy } from '../../trace/origins.js';
@@ -221,7 +222,8 @@ export function finishHandler(
       ({ name, aggregate }) =>
         `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
     );
-  const followUps = [...notes, ...withoutId, ...new Set(events.flatMap(({ note }) => note.followUps))];
+  const unseen = unseenFieldNotes(new Code(code.context), code.findings);
+  const followUps = [...notes, ...withoutId, ...unseen, ...new Set(events.flatMap(({ note }) => note.followUps))];
   return withExplicitCode({ kind: 'edits', edits: finishEdits(code.edits), followUps }, code.context, 'outbox');
 }
 
