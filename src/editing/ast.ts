@@ -1,3 +1,4 @@
+import { oncePerObject } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import type { Span } from '../core/place.js';
 
@@ -202,3 +203,10 @@ export function functionLabel(node: FunctionNode): string {
   const name = node.name !== undefined ? node.name.getText() : 'a function';
   return owner?.name === undefined ? name : `${owner.name.text}.${name}`;
 }
+
+/** Returns the calls in a node, which may be one itself, with those of nested functions. */
+export const callsIn = oncePerObject((root: ts.Node): readonly ts.CallExpression[] => {
+  const calls = ts.isCallExpression(root) ? [root] : [];
+  walk(root, (node) => void (ts.isCallExpression(node) && calls.push(node)));
+  return calls;
+});

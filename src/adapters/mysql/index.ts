@@ -3,6 +3,7 @@ import type { ArgumentPath, ExternalName, StackAdapter } from '../adapter.js';
 const SQL: readonly ArgumentPath[] = [0, { argument: 0, property: 'sql' }];
 const MODULES = ['mysql2', 'mysql', 'mariadb', 'promise-mysql'] as const;
 const CONNECTION = 'mysql2:Connection';
+const STATEMENT = 'mysql2:PreparedStatementInfo';
 const ANY: readonly ExternalName[] = ['mysql2:Pool', CONNECTION];
 const [SERVERLESS, SERVERLESS_TRANSACTION] = [
   'serverless-mysql:ServerlessMysql',
@@ -32,7 +33,12 @@ const mysql = {
       identityOf: ['getConnection'],
       callbacks: DONE,
     },
-    [CONNECTION]: { members: { 'promise()': 'this' }, callbacks: DONE },
+    [CONNECTION]: {
+      members: { 'promise()': 'this', 'prepare()': STATEMENT },
+      sqlOf: ['prepare'],
+      callbacks: [...DONE, 'prepare'],
+    },
+    [STATEMENT]: { members: {}, callbacks: ['execute'] },
     [SERVERLESS_TRANSACTION]: { members: { 'query()': 'this' } },
   },
   aliases: Object.fromEntries([
@@ -50,6 +56,7 @@ const mysql = {
   ]),
   effects: [
     { effect: 'write', on: ANY, call: ['query', 'execute', 'batch'], sql: SQL, rows: 'first' },
+    { effect: 'write', on: [STATEMENT], call: ['execute'], sql: 'receiver', rows: 'first' },
     { effect: 'write', on: [SERVERLESS, SERVERLESS_TRANSACTION], call: ['query'], sql: SQL, rows: 'itself' },
   ],
   transactions: [

@@ -31,8 +31,8 @@ const postgres = {
   effects: [
     { effect: 'write', on: [SQL], call: [''], sql: 0, isTag: true, rows: 'itself' },
     { effect: 'write', on: [SQL], call: ['unsafe'], sql: 0, rows: 'itself' },
-    // The SQL is in a file.
-    { effect: 'write', on: [SQL], call: ['file'], sql: { argument: 0, property: 'text' } },
+    // The SQL is in a file, so it may write.
+    { effect: 'write', on: [SQL], call: ['file'] },
   ],
   transactions: [{ style: 'callback', on: [SQL], call: ['begin', 'savepoint'], handle: SQL }],
 } satisfies StackAdapter;

@@ -207,11 +207,11 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
         : value;
     if (shape?.becomes?.includes(method) === true) changeReceiver(frame, call, () => result);
     const sql = shape?.sqlOf?.includes(method) === true ? allTexts(call, [0]) : [];
-    if (sql.length > 0 && result.kind === 'external') return { ...result, sql };
-    if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, result]);
+    const made = sql.length > 0 && result.kind === 'external' ? { ...result, sql } : result;
+    if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, made]);
     // `connection.exchange('orders', (exchange) => …)`, which also gives it back.
-    else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [result]);
-    return result;
+    else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [made]);
+    return made;
   }
   const handle = foreignHandle(state, receiver.module, method, true);
   if (handle !== null) return handle;

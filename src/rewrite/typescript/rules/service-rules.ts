@@ -9,6 +9,7 @@ import { checkClients, listOf, namesOf } from './client-rules.js';
 import type { Code } from '../trace/code.js';
 import { injectionsOf } from '../trace/constants.js';
 import { checkHooks } from './hooks.js';
+import { checkIndirectWrites } from './indirect-writes.js';
 import { checkMongodb } from './mongodb-rules.js';
 import type { PlanState } from './plan-state.js';
 import { findClients, findPools } from '../trace/pools.js';
@@ -28,6 +29,7 @@ export function checkService(given: PlanState): void {
   checkRunners(given);
   checkTenants(given);
   checkReplicas(given);
+  checkIndirectWrites(given);
   // The library that makes the pool also has its settings, models and hooks.
   const isShared = sharedPoolOf(given.code.context.workspace, given.code.context.service) !== null;
   const state = isShared ? { ...given, code: given.code.withLibraries() } : given;

@@ -3,9 +3,13 @@ import { findIn, unwrap } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
+import { sourcesWith } from './sources.js';
 import { describe, type QueryStep } from './trace.js';
 import { useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
+
+const MAKES_SQL = /\bpostgres(?:['"]\))?\(/;
+const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
 /**
  * Returns the query of a call on an object whose type the analysis does not know, such as a model that is loaded by a
@@ -15,6 +19,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
   const resolved = code.resolved(node);
   const callee = unwrap(node.expression);
+  if (orm !== undefined && ts.isPropertyAccessExpression(callee) && isOnJoinedSql(code, node))
+    return { kind: 'query', node, orm, action: 'write', root: callee.expression, enlistment: 'pool', isLazy: true };
   if (orm?.modelMethods?.test(methodOf(node)) !== true || !ts.isPropertyAccessExpression(callee)) return null;
   // The analysis names the module 'database' for a row whose model it has lost track of.
   const isUnknown =
@@ -33,6 +39,15 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   if (isEnlisted) return { ...step, enlistment: 'present' };
   if (!isPath(root) || verdict.answerTo(idOf(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
+}
+
+/** Whether a call is `sql.file` of the service's only Postgres.js client, which is then the one below its ORM. */
+function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
+  const callee = code.resolved(node)?.callee;
+  if (!code.isJoined || callee?.kind !== 'external' || callee.module !== 'postgres' || methodOf(node) !== 'file')
+    return false;
+  const clients = sourcesWith(code, MAKES_SQL).flatMap(({ text }) => text.split(MAKES_SQL).slice(1));
+  return clients.length === 1 && sourcesWith(code, ORM_ON_SQL).length > 0;
 }
 
 export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: QueryStep): void {

@@ -80,7 +80,14 @@ export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): reado
 });
 
 const statementsOf = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
-  const calls = callsOf(node);
+  const own = callsOf(node);
+  // A prepared statement got its SQL where it was made.
+  const prepared = own
+    .filter((call) => ts.isCallExpression(call) && methodOf(call) === 'execute')
+    .flatMap((call) => endsOf(code, receiverOf(call)))
+    .filter(ts.isCallExpression)
+    .filter((call) => methodOf(call) === 'prepare');
+  const calls = [...own, ...prepared];
   return calls.flatMap((call) =>
     argumentsOf(call)
       .slice(0, 1)
