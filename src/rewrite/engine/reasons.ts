@@ -46,7 +46,8 @@ export const refusalReasons = {
   'publish-in-catch': 'The publish is in a `catch`: it announces a failure, after the transaction is rolled back.',
   'publish-in-finally': 'The publish is in a `finally`: it also runs when the write has failed.',
   'conditional-publish': 'The publish is in a branch that the write does not share.',
-  'publish-result-used': "The code needs the broker's answer to the publish, which does not exist before the commit.",
+  'publish-result-used':
+    "The code needs the broker's answer to the publish, or expects the message in the broker, before it is sent.",
   command: 'The publish is a request whose reply nobody reads. The relay sends only events.',
   'publish-options':
     'The publish has options, stamps or a callback that cannot be stored, or is called in a way that cannot be captured.',

@@ -7,7 +7,7 @@ import { codeFile, findCodeFile, outboxLanguage, readCodeFile } from '../../../t
 import { renderLibraryFiles } from '../../../templates/library.js';
 import type { RouteImport } from '../../../templates/route-file.js';
 import { renderSupportFiles } from '../../../templates/support-files.js';
-import { statementOf, unwrap } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, statementOf, unwrap } from '../../../editing/ast.js';
 import { EditSet } from '../../../editing/edits.js';
 import { finishEdits, specifierOf } from '../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../editing/requires.js';
@@ -20,8 +20,9 @@ import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Ste
 import type { Verdict } from '../../engine/verdict.js';
 import { entryFile, canExportRoute, type Exported } from '../../../templates/entry.js';
 import type { ScopeEvent } from './routes.js';
+import { toBlock } from './wrap.js';
 import { olderCodeNote } from './send-notes.js';
-import type { PlanState, SendMode, SpanEdits } from '../rules/plan-state.js';
+import type { PlanState, SendMode, SpanEdits, Statements } from '../rules/plan-state.js';
 import { getOrMake } from '../../../core/memo.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
@@ -99,6 +100,29 @@ export class ScopeEdits implements SpanEdits {
   defer(node: ts.Node, mode: SendMode): void {
     const { style } = this.set.open(fileOf(node));
     this.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
+  }
+
+  deferBlock(statements: Statements, mode: SendMode): void {
+    const [first] = statements;
+    if (!statements.every((each) => this.isNew(each, 'afterCommit'))) return;
+    const { file, start } = rangeOf(first);
+    const range = { start, end: (statements.at(-1) ?? first).end };
+    const { text, style } = this.set.open(file);
+    const pauses = (node: ts.Node): boolean =>
+      (ts.isAwaitExpression(node) || node.kind === ts.SyntaxKind.AwaitKeyword) &&
+      enclosingFunction(node) === enclosingFunction(first);
+    const head = statements.some((each) => findIn(each, pauses) !== undefined)
+      ? 'await afterCommit(async '
+      : 'afterCommit(';
+    const block = toBlock(this.set.rendered(file, range), indentAt(text, start), style);
+    const semicolon = /^[ \t]*[^\s}/]/.test(text.slice(range.end)) ? ';' : style.semicolon;
+    this.set.drop(file, range);
+    this.set.replace(
+      file,
+      range,
+      `${head}() => ${block}${mode === 'awaited' ? '' : `, ${quoted(style, mode)}`})${semicolon}`,
+    );
+    this.needFunction(first, 'afterCommit');
   }
 
   commitBefore(statement: ts.Node): void {

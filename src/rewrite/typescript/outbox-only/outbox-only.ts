@@ -8,6 +8,8 @@ import { findStages, toOutboxOnly } from '../captured/stages.js';
 import { EditSet, linesAround } from '../../../editing/edits.js';
 import { callSite } from '../explicit/handler/handler.js';
 import { finishEdits } from '../../../editing/imports.js';
+import { findExpectation } from '../rules/expected-messages.js';
+import { Code } from '../trace/code.js';
 import { rangeOf } from '../trace/trace.js';
 import { iteratedVariables, statementOfPublish, withEmptiedStatements } from './emptied.js';
 import { helpWithTests } from './publish-tests.js';
@@ -28,11 +30,21 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} ${"Pass it with '--force <why>'; the commit will say why."}`);
+  checkExpectations(findings, new Code(context));
   const stages = findStages(findings, context);
   const result = stages.length > 0 ? toOutboxOnly(stages) : removePublishes(findings, context);
   if (result.kind !== 'edits') return result;
   const { followUps, newFiles } = helpWithTests(findings, context);
   return { ...result, newFiles, followUps: [...result.followUps, ...followUps] };
+}
+
+/** From now on a message reaches the broker only after the handler and its callers have gone on. */
+function checkExpectations(findings: HandlerFindings, code: Code): void {
+  for (const { publish } of findings) {
+    const sites = [...publish.path, publish].flatMap(({ span }) => code.callAt(span) ?? []).reverse();
+    const reason = findExpectation(code, sites, () => true);
+    if (reason !== null) refuse('publish-result-used', reason);
+  }
 }
 
 function removePublishes(findings: HandlerFindings, context: CodemodContext): CodemodResult {

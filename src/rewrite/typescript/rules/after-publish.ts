@@ -1,5 +1,8 @@
 /** Code that follows a publish in the span now runs before the message is sent. */
 import { ts } from '../../../core/typescript.js';
+import { isInside } from '../../../editing/ast.js';
+import { covers } from '../trace/span.js';
+import { findExpectation } from './expected-messages.js';
 import { cannotFollow } from '../trace/branches.js';
 import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
@@ -9,6 +12,21 @@ export function findPublishBefore({ steps }: PlanState, step: Step): Step | unde
   return indexOf(steps)
     .publishes.before(step)
     .find((each) => !cannotFollow(each, step));
+}
+
+/** Refuses a publish whose message the code expects in the broker before the scope has sent it. */
+export function checkExpectations({ code, span, steps, verdict }: PlanState): void {
+  for (const step of indexOf(steps).publishes.all) {
+    const levels = levelsOf({ frame: step.frame, node: step.call });
+    const isInScope = (call: ts.Node): boolean =>
+      covers(span, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
+    const reason = findExpectation(
+      code,
+      levels.map(({ node }) => node),
+      isInScope,
+    );
+    if (reason !== null) verdict.refuse('publish-result-used', reason);
+  }
 }
 
 /** Refuses a loop that sleeps and reads after a publish. Its queries keep the scope from committing early, too. */

@@ -7,8 +7,10 @@ import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
-import { checkPolling, findPublishBefore } from './after-publish.js';
+import { checkExpectations, checkPolling, findPublishBefore } from './after-publish.js';
 import { checkEvictions } from './evictions.js';
+import { findGuards, type GuardedBlock } from './guarded-calls.js';
+import { usesCache } from '../trace/lookups.js';
 import {
   callQuestionId,
   canCommitSoFar,
@@ -30,6 +32,7 @@ import {
   isWrite,
   levelsOf,
   type ExternalStep,
+  type Level,
   type Step,
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
@@ -62,7 +65,7 @@ const COMMIT_BEFORE = {
   text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
 };
 
-function insideChoice({ code }: PlanState, losesEvent: boolean, isNewWait: boolean): Choice {
+function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
   const last = code.isJoined
     ? 'If it takes more than a minute, the scope commits early.'
     : 'If it queries the database, enough calls at once wait for ever for a second connection.';
@@ -70,7 +73,10 @@ function insideChoice({ code }: PlanState, losesEvent: boolean, isNewWait: boole
     ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
     : '';
   const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
-  return { ...INSIDE, text: `${INSIDE.text}${caught}${wait} ${last}` };
+  const cache = usesCache(code, step)
+    ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
+    : '';
+  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${last}` };
 }
 
 /** The source does not show whether a call fills in an object that it is given. */
@@ -116,9 +122,15 @@ function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
 }
 
 /** Work with queries that nothing waits for would run partly inside the transaction and partly after it. */
-function placeBackgroundWork(state: PlanState, step: ExternalStep): void {
+function placeBackgroundWork(
+  state: PlanState,
+  step: ExternalStep,
+  block: GuardedBlock | undefined,
+  isGuarded: boolean,
+): void {
   const { verdict } = state;
   if (
+    (isGuarded && block === undefined) ||
     !isDeferrable(step) ||
     readsChangingVariable(step) ||
     (isInFailurePath(step) && (!isInCatch(step) || levelsOf(step).some(isBeforeThrow)))
@@ -130,10 +142,32 @@ function placeBackgroundWork(state: PlanState, step: ExternalStep): void {
   const text = `${AFTER.text} Its arguments are computed then, too, and an error in them is only logged. What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
   verdict.ask(
     callQuestionId(state, 'background', step.node, [AFTER]),
-    `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it. May it start after the commit?`,
+    `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it.${describeBlock(block)} May it start after the commit?`,
     [{ ...AFTER, text }],
   );
-  state.edits.defer(step.node, 'unawaited');
+  if (block === undefined) state.edits.defer(step.node, 'unawaited');
+  else state.edits.deferBlock?.(block.statements, modeOf(flowOfBlock(block)));
+}
+
+function flowOfBlock({ frame, statements }: GuardedBlock): Flow {
+  return flowOf({ frame, node: statements[0] }, false);
+}
+
+function describeBlock(block: GuardedBlock | undefined): string {
+  if (block === undefined) return '';
+  const others = block.calls.filter((each) => each !== block.subject).map(({ node }) => describe(node));
+  return ` It goes as one block with ${others.length === 0 ? 'the read that decides it' : others.join(' and ')}.`;
+}
+
+/** A call that starts before a write still holds the transaction open if the scope has to wait for the work around it. */
+function outlastsWrite({ steps }: PlanState, step: Step, { detached }: Flow): boolean {
+  const { queries, publishes, writes } = indexOf(steps);
+  return detached.some(
+    (work) =>
+      work.node !== step.node &&
+      [...queries.after(step), ...publishes.after(step)].some((each) => isUnder(each, work)) &&
+      writes.after(step).some((each) => !isUnder(each, work)),
+  );
 }
 
 /** Decides where each external call runs. `deferred` holds those that a send's block has taken along. */
@@ -142,11 +176,15 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   const marks = checkSharedState(state);
   checkEvictions(state);
   checkPolling(state);
+  checkExpectations(state);
+  const guards = findGuards(state, deferred);
   for (const step of indexOf(steps).externals.all) {
     if (step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step, deferred.has(step));
-    if (deferred.has(step)) continue;
+    const block = guards.blocks.get(step);
+    const lookups = guards.lookups.get(step) ?? [];
+    if (deferred.has(step) || (block !== undefined && block.subject !== step)) continue;
     if (step.role === 'background') {
-      placeBackgroundWork(state, step);
+      placeBackgroundWork(state, step, block, lookups.length > 0);
       continue;
     }
     if (step.role === 'loader' && state.code.isJoined) {
@@ -154,15 +192,23 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       continue;
     }
     const isAcknowledgement = step.role === 'answer' && state.kind === 'subscriber';
-    if (isInCatch(step) && !isAcknowledgement) continue;
+    if (isInCatch(step) && !isAcknowledgement) {
+      if (step.role === 'other' && followsWrite(state, step))
+        verdict.notes.add(
+          `After an error, ${describe(step.node)} runs while the transaction is open and holds its locks.`,
+        );
+      continue;
+    }
     const flow = flowOf(step, true);
     const isAfterPublish = indexOf(steps).publishes.before(step).length > 0;
     // What a `finally` does today after an error, too, would no longer happen then.
-    const canDefer =
+    const canDeferAlone =
+      lookups.length === 0 &&
       isDeferrable(step) &&
       !isReplacement(state, step) &&
       ((step.role !== 'other' && step.role !== 'loader') || !(sharesState(state, step) || isInFailurePath(step)));
-    const mark = marks.get(step);
+    const canDefer = canDeferAlone || block !== undefined;
+    const [mark] = (block?.calls ?? [step]).flatMap((each) => marks.get(each) ?? []);
     if (step.role === 'broker' && canDefer && (isAfterPublish || isOnClient(steps, step))) {
       defer(state, step, flow);
       continue;
@@ -184,19 +230,21 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       step.role === 'answer' ||
       (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText().replace(/\([^]*\)$/, '')));
     const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
-    if (!followsWrite(state, step) && !isInInbox && !(mustDefer && isAfterPublish)) continue;
+    const holdsLocks = followsWrite(state, step) || outlastsWrite(state, step, flow);
+    if (!holdsLocks && !isInInbox && !(mustDefer && isAfterPublish)) continue;
     const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
     const isNewWait = flow.detached.some(({ node }) => node !== step.node);
     const canStay =
       !mustDefer &&
       step.role !== 'loader' &&
       mark === undefined &&
+      block?.calls.some(({ role }) => role === 'background') !== true &&
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
-    const boundary = mustDefer ? null : findBoundary(state, step);
+    const boundary = mustDefer ? null : findBoundary(state, step, block, lookups);
     const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     const [first, ...rest] = [
       ...(canDefer && dependent === undefined ? [afterChoice(step)] : []),
-      ...(canStay ? [insideChoice(state, losesEvent, isNewWait)] : []),
+      ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
       ...(canDefer && dependent !== undefined ? [afterWriteChoice(step, dependent)] : []),
     ];
@@ -209,9 +257,11 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
         ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
         : ' The message before it is sent only at the commit.';
     const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
-    const text = `${describe(step.node)} runs after a write and ${what}.${published !== undefined ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
+    const text = `${describe(step.node)} runs after a write and ${what}.${describeBlock(block)}${published !== undefined ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
     const answer = verdict.ask(callQuestionId(state, 'external', step.node, [first, ...rest]), text, [first, ...rest]);
-    if (answer === 'after') defer(state, step, flow);
+    if (answer === 'after' && block !== undefined)
+      state.edits.deferBlock?.(block.statements, modeOf(flowOfBlock(block)));
+    else if (answer === 'after') defer(state, step, flow);
     if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
   }
 }
@@ -223,13 +273,20 @@ const PLACES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the handler's statement before which the scope can commit, so that a call runs in no transaction. */
-function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
+function findBoundary(
+  state: PlanState,
+  step: ExternalStep,
+  block: GuardedBlock | undefined,
+  lookups: readonly Level[],
+): ts.Node | null {
   const { steps, span } = state;
   const top = levelsOf(step).at(-1) ?? step;
-  const statement = statementOf(top.node)?.statement;
+  const statement = block?.frame === top.frame ? block.statements[0] : statementOf(top.node)?.statement;
   if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
   if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
   const place = { frame: top.frame, node: statement };
+  // The reads that decide the call have to follow the commit too.
+  if (block === undefined && !lookups.every((each) => isUnder(each, place))) return null;
   const { publishes, positionOf } = indexOf(steps);
   const write = findLaterWrite(steps, step);
   if (write === undefined) return null;

@@ -29,12 +29,16 @@ export interface PlanState {
   readonly edits: SpanEdits;
 }
 
+export type Statements = readonly [ts.Statement, ...ts.Statement[]];
+
 /** What the rules may ask of the form that edits the span. */
 export interface SpanEdits {
   /** Puts a query into the transaction, by its root, or makes the transaction wait for work that is not awaited. */
   wrap(node: ts.Node, name: 'enlist' | 'waitFor'): void;
   /** Makes a call wait for the commit. */
   defer(node: ts.Node, mode: SendMode): void;
+  /** Makes consecutive statements wait for the commit. Missing in a form that cannot. */
+  deferBlock?(statements: Statements, mode: SendMode): void;
   /** Commits the work so far before a statement. Missing in a form that cannot. */
   commitBefore?(statement: ts.Node): void;
   isEnlisted(step: QueryStep): boolean;

@@ -2,6 +2,7 @@ import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { findOrmRewriter } from '../stacks/orms.js';
 import { useOf } from './uses.js';
 import { methodOf } from './external-calls.js';
 import type { FrameKind } from './trace.js';
@@ -21,7 +22,8 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
   if (module !== null && RETRIES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
   // Libraries have functions of these names that call back later.
-  if (module !== null && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
+  const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
+  if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
   return ITERATORS.test(method) ? 'for-each' : null;
 }

@@ -1,7 +1,7 @@
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, unwrap } from '../../../editing/ast.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
@@ -42,7 +42,8 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   const { kind, isStarted } = useOf(node);
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
-  if (kind === 'value' && !isStarted) return text === 'fetch' ? 'other' : null;
+  if (kind === 'value' && !isStarted)
+    return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
   if (isUpkeep) return 'broker';
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
@@ -56,6 +57,26 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** Whether a call's promise is in a race, or is awaited through a variable that has other uses too. */
+function isAwaitedLater({ parent }: ts.CallExpression): boolean {
+  if (ts.isArrayLiteralExpression(parent))
+    return ts.isCallExpression(parent.parent) && /^Promise\.(?:race|any)$/.test(parent.parent.expression.getText());
+  if (!ts.isVariableDeclaration(parent)) return false;
+  return identifiersIn(enclosingFunction(parent) ?? parent).some(
+    (name) => ts.isAwaitExpression(name.parent) && findVariable(name, name.text) === parent,
+  );
+}
+
+/** An HTTP client sends its request wherever the promise goes. A chain counts at its last call. */
+function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boolean {
+  return (
+    call?.callee.kind === 'external' &&
+    /^(?:axios|got|ky|undici|needle)$/.test(call.callee.module) &&
+    /^(?:\w+\.(?:get|post|put|patch|delete|head|request)|axios|got|ky)$/.test(node.expression.getText()) &&
+    !ts.isPropertyAccessExpression(node.parent)
+  );
 }
 
 /** In `const response = await client.get()`, that is no response to this request. */

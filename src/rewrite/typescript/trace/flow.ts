@@ -102,8 +102,8 @@ function isGathered({ frame, node }: Level): boolean {
 }
 
 /** `forEach` calls its callback at once and ignores the result, so `waitFor` can wrap that callback. */
-function isForEach(site: ts.Expression): boolean {
-  return ts.isCallExpression(site) && methodOf(site) === 'forEach';
+export function isForEach(site: ts.Expression | null): boolean {
+  return site !== null && ts.isCallExpression(site) && methodOf(site) === 'forEach';
 }
 
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);

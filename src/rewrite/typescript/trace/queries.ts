@@ -62,7 +62,7 @@ export const findChain = oncePerView((code: Code, node: Invocation): Chain | nul
   const index = links.findIndex(({ type }) => type !== null);
   const [first, ...rest] = index < 0 ? [] : links.slice(index);
   const orm = first?.call?.callee.kind === 'external' ? findOrmRewriter(first.call.callee.module) : undefined;
-  if (first === undefined || orm === undefined || searchesRows(first)) return null;
+  if (first === undefined || orm === undefined || searchesRows(first) || iteratesRows(orm, first)) return null;
   const callee = calleeOf(first.node);
   // `this.knex('orders')` calls the client itself.
   const isMethod = first.call?.receiver != null && first.call.receiver.span.end < callee.end;
@@ -75,6 +75,13 @@ function searchesRows({ node, method }: Link): boolean {
   const [test, other] = argumentsOf(node);
   const isPredicate = test !== undefined && isFunctionNode(test) && test.parameters.length === 1;
   return method === 'find' && isPredicate && other === undefined && useOf(node).kind === 'value';
+}
+
+/** Nor is `rows.forEach(…)`. The same method of a cursor or a builder runs its query. */
+function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
+  return (
+    /^(?:forEach|map|flatMap|filter)$/.test(method) && orm.lazy?.test(type ?? '') !== true && !/Cursor/.test(type ?? '')
+  );
 }
 
 function toLink(code: Code, node: Invocation): Link {

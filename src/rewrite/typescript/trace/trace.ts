@@ -86,6 +86,8 @@ export interface ExternalStep extends Level {
    * has a package run queries of the project, on a connection of their own. `background` starts queries that nothing waits for.
    */
   readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
+  /** For a call of the project's own function: the external calls that it makes. */
+  readonly parts?: readonly ts.Expression[];
 }
 
 export interface MarkStep extends Level {

@@ -11,6 +11,7 @@ import { answersCaller, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
+import { isForEach } from './flow.js';
 import { calledBy } from './origins.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
@@ -185,8 +186,10 @@ export class Tracer {
     // MikroORM flushes at the end of a transaction's callback.
     const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
     if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write', frame });
-    // Any other callback of a query only builds a part of it.
-    if (!isBatch) this.steps.push(...this.steps.splice(before).filter((step) => isPublish(step) || isWrite(step)));
+    // Any other callback of a query only builds a part of it, unless it is async.
+    const isEffect = (step: Step): boolean =>
+      isPublish(step) || isWrite(step) || (step.kind === 'external' && isAsync(step.frame.fn));
+    if (!isBatch) this.steps.push(...this.steps.splice(before).filter(isEffect));
   }
 
   /** To reject with the query's own error is no deliberate throw. */
@@ -284,14 +287,16 @@ export class Tracer {
     const { kind, isStarted } = useOf(node);
     const isPlainValue = (step: Step): boolean =>
       step.kind !== 'await' &&
-      (step.kind !== 'external' || (!isAsync(step.frame.fn) && useOf(step.node).kind === 'returned'));
+      (step.kind !== 'external' ||
+        (!isAsync(step.frame.fn) && !isForEach(step.frame.site) && useOf(step.node).kind === 'returned'));
     if (kind === 'value' && !isStarted && inner.every(isPlainValue))
       return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
     const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
     const role = isUpkeep
       ? 'broker'
       : ((['queue', 'answer', 'loader'] as const).find((each) => roles.includes(each)) ?? 'other');
-    this.steps.splice(before, inner.length, { kind: 'external', role, node, frame });
+    const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
+    this.steps.splice(before, inner.length, { kind: 'external', role, node, frame, parts });
   }
 
   private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind, argument?: ts.Expression): void {

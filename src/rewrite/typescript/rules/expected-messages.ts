@@ -1,0 +1,137 @@
+/** Code that counts on a message being in the broker once its publish has returned. */
+import { ts } from '../../../core/typescript.js';
+import { callsIn, enclosingFunction } from '../../../editing/ast.js';
+import { cannotFollow } from '../trace/branches.js';
+import { oncePerView, type Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { calledBy, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
+import { describe, type Frame } from '../trace/trace.js';
+
+/** Methods of BullMQ's jobs. Their names tell them even where the type of the job is not known. */
+const READS_CHILDREN = /^(?:moveToWaitingChildren|get(?:Failed)?ChildrenValues|getDependenciesCount)$/;
+
+/** The methods that look at a broker's messages, by the packages of its client. */
+const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
+  [
+    /^(?:bullmq|bull|bee-queue)$/,
+    /^(?:get(?:Job|Waiting|Delayed|Prioritized|NextJob|Flow|Counts|Dependencies)\w*|count|fromId|promoteJobs)$/,
+  ],
+  [/^(?:ioredis|redis)$/, /^(?:x(?:len|range|revrange|read|readgroup)|llen|lrange|lpos|ltrim|b[lr]pop)$/i],
+  [/^amqp/, /^get$/],
+  [/^@azure\/service-bus$/, /^(?:peek|receive)Messages$/],
+];
+
+const MAX_DEPTH = 4;
+
+/**
+ * Returns why a publish cannot be put off, or null. `sites` are the client's call and the calls that lead to it.
+ * `isEarly` tells whether a call in one of their functions would run before the send.
+ */
+export function findExpectation(
+  code: Code,
+  sites: readonly ts.Node[],
+  isEarly: (call: ts.Node) => boolean,
+): string | null {
+  const [publish] = sites;
+  if (publish === undefined || !ts.isCallExpression(publish)) return null;
+  const module = moduleOf(code, publish);
+  if (!READERS.some(([modules]) => modules.test(module))) return null;
+  const mayBeChild = module === 'bullmq' && (methodOf(publish) === 'addBulk' || publish.arguments.length > 2);
+  const asChild = `${describe(publish)} adds a child job. It would reach the queue only later, and its parent would go on without it. Keep this publish direct.`;
+  if (mayBeChild && sites.some((site) => namesParent(code, site))) return asChild;
+  for (const call of withCallers(code, sites).flatMap((site) => readingCallsAfter(code, site)))
+    for (const reader of readersOf(code, call)) {
+      const readsChildren = READS_CHILDREN.test(methodOf(reader));
+      if (readsChildren && mayBeChild) return asChild;
+      if (!readsChildren && isEarly(call) && moduleOf(code, reader) === module && !isOtherQueue(code, publish, reader))
+        return `${describe(reader)} looks into the broker after ${describe(publish)}, whose message would not be there yet. Move that call before the publish, or into the subscriber.`;
+    }
+  return null;
+}
+
+function moduleOf(code: Code, call: ts.Node): string {
+  const callee = code.resolved(call)?.callee;
+  return callee?.kind === 'external' ? callee.module : '';
+}
+
+/** Whether the arguments of a call hold BullMQ's option `parent: { id, queue }`. */
+function namesParent(code: Code, site: ts.Node): boolean {
+  const seen = new Set<ts.Node>();
+  const visit = (node: ts.Node): boolean => {
+    if (seen.has(node)) return false;
+    seen.add(node);
+    const value = ts.isPropertyAssignment(node)
+      ? node.initializer
+      : ts.isShorthandPropertyAssignment(node)
+        ? node.name
+        : null;
+    if (
+      value !== null &&
+      ts.isObjectLiteralElementLike(node) &&
+      keyOf(node) === 'parent' &&
+      propertiesOf(code, value, 'queue').length > 0
+    )
+      return true;
+    if (!ts.isIdentifier(node)) return node.forEachChild(visit) === true;
+    return endsOf(code, node).some((end) => enclosingFunction(end) !== null && visit(end));
+  };
+  return ts.isCallExpression(site) && site.arguments.some(visit);
+}
+
+/** Adds the calls that run the outermost site's function, and their callers in turn. */
+function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {
+  const hostOf = (site: ts.Node): readonly ts.Node[] => {
+    const host = enclosingFunction(site)?.parent;
+    return host !== undefined && ts.isCallExpression(host) ? [host, ...hostOf(host)] : [];
+  };
+  const found = new Set(sites.flatMap((site) => [site, ...hostOf(site)]));
+  let outermost = [...found].slice(-1);
+  for (let depth = 0; depth < MAX_DEPTH; depth += 1) {
+    outermost = [...new Set(outermost.flatMap((site) => enclosingFunction(site) ?? []))]
+      .flatMap((fn) => code.callersOf(fn))
+      .filter((site) => !code.isGenerated(site.getSourceFile().fileName))
+      .flatMap((site) => [site, ...hostOf(site)])
+      .filter((site) => !found.has(site));
+    for (const site of outermost) found.add(site);
+  }
+  return [...found];
+}
+
+function readingCallsAfter(code: Code, site: ts.Node): readonly ts.CallExpression[] {
+  const fn = enclosingFunction(site);
+  if (fn === null) return [];
+  const frame: Frame = { parent: null, site: null, kind: 'root', fn };
+  return callsIn(fn).filter(
+    (node) =>
+      node.pos >= site.end && readersOf(code, node).length > 0 && !cannotFollow({ frame, node: site }, { frame, node }),
+  );
+}
+
+/** Returns the calls that look at messages, among a call and those of the functions that it runs. */
+const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly ts.CallExpression[] => {
+  const calls = new Set([start]);
+  const seen = new Set<ts.Node>();
+  for (let depth = 0; depth < MAX_DEPTH; depth += 1)
+    for (const fn of [...calls].flatMap((call) => calledBy(code, call))) {
+      for (const call of seen.has(fn) ? [] : callsIn(fn)) calls.add(call);
+      seen.add(fn);
+    }
+  return [...calls].filter(
+    (call) =>
+      READS_CHILDREN.test(methodOf(call)) ||
+      READERS.some(([module, method]) => method.test(methodOf(call)) && module.test(moduleOf(code, call))),
+  );
+});
+
+/** Whether the source shows that two calls are made on queues of different names. */
+function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
+  const [one, other] = calls.map(({ expression }) => {
+    const written = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
+    const client =
+      ts.isCallExpression(written) && code.generatedName(written) !== null ? written.arguments.at(-1) : written;
+    const [made] = endsOf(code, client ?? written);
+    const name = made !== undefined && ts.isNewExpression(made) ? made.arguments?.[0] : undefined;
+    return name !== undefined && ts.isStringLiteralLike(name) ? name.text : null;
+  });
+  return one !== null && other !== null && one !== other;
+}

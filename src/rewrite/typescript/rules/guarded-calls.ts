@@ -1,0 +1,138 @@
+/**
+ * A deferred call takes the reads that decide it along. If only the delete of `if (await cache.get(key)) await cache.del(key)`
+ * waited for the commit, an entry that another request adds in between would never be cleared.
+ */
+import { ts } from '../../../core/typescript.js';
+import { callsIn, enclosingFunction, findIn, isInside, isStatementList, statementIndex } from '../../../editing/ast.js';
+import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
+import { findExits, targetOf } from '../trace/exits.js';
+import { isLogging, isTelemetry } from '../trace/external-calls.js';
+import { findLookups } from '../trace/lookups.js';
+import { indexOf } from '../trace/step-index.js';
+import {
+  isInFailurePath,
+  isUnder,
+  nodeIn,
+  sharesLoop,
+  type ExternalStep,
+  type Frame,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
+import { isTail, useOf } from '../trace/uses.js';
+import { followsWrite, type PlanState, type Statements } from './plan-state.js';
+import { assignedBy } from './repeatable.js';
+
+/** Statements that can wait for the commit as a whole. */
+export interface GuardedBlock {
+  readonly frame: Frame;
+  readonly statements: Statements;
+  /** The call whose question decides for all calls in the block. */
+  readonly subject: ExternalStep;
+  readonly calls: readonly ExternalStep[];
+}
+
+export interface Guards {
+  /** For each call, the reads that decide it and follow a write. */
+  readonly lookups: ReadonlyMap<Step, readonly Level[]>;
+  readonly blocks: ReadonlyMap<Step, GuardedBlock>;
+}
+
+/** `deferred` holds the calls that a send has taken along. */
+export function findGuards(state: PlanState, deferred: ReadonlySet<Step>): Guards {
+  const lookups = new Map<ExternalStep, readonly Level[]>();
+  for (const step of indexOf(state.steps).externals.all) {
+    if ((step.role !== 'other' && step.role !== 'background') || deferred.has(step)) continue;
+    const found = findLookups(state.code, state.steps, step).filter((lookup) =>
+      followsWrite(
+        state,
+        step,
+        (write) => (nodeIn(write, lookup.frame)?.end ?? 0) <= lookup.node.end || sharesLoop(write, lookup),
+      ),
+    );
+    if (found.length > 0) lookups.set(step, found);
+  }
+  const candidates = [...lookups.keys()].flatMap((step) => findBlock(state, step, lookups) ?? []);
+  const blocks = new Map<Step, GuardedBlock>();
+  for (const block of candidates.sort((one, other) => other.calls.length - one.calls.length))
+    if (block.calls.every((call) => !blocks.has(call) && !deferred.has(call)))
+      for (const call of block.calls) blocks.set(call, block);
+  return { lookups, blocks };
+}
+
+function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lookups']): GuardedBlock | null {
+  const own = lookups.get(step) ?? [];
+  const frame = own.at(-1)?.frame ?? step.frame;
+  const statements = growBlock(
+    frame,
+    [step, ...own].flatMap((each) => nodeIn(each, frame) ?? []),
+  );
+  if (statements === null || isInFailurePath({ frame, node: statements[0] })) return null;
+  const isInBlock = (each: Level): boolean => statements.some((node) => isUnder(each, { frame, node }));
+  const inner = steps.filter((each) => each.kind !== 'await' && isInBlock(each));
+  const calls = inner.filter((each) => each.kind === 'external');
+  const reads = calls.flatMap((each) => lookups.get(each) ?? []);
+  const decided = calls.filter((each) => !reads.some((read) => isUnder(each, read)));
+  const [subject] = decided;
+  // Any other call between the read and its use needs an answer of its own.
+  const isClosed =
+    inner.length === calls.length && reads.every(isInBlock) && decided.every((each) => lookups.has(each));
+  const block = subject === undefined || !isClosed ? null : { frame, statements, subject, calls };
+  return block === null || sharesVariables(block) ? null : block;
+}
+
+/** Returns the fewest statements around some nodes that also hold all uses of their variables, and all that their exits skip. */
+function growBlock(frame: Frame, nodes: readonly ts.Node[]): Statements | null {
+  const list = ts.findAncestor(
+    nodes[0],
+    (each) => isStatementList(each) && nodes.every((node) => node !== each && isInside(node, each)),
+  );
+  if (list === undefined || !isStatementList(list) || enclosingFunction(list) !== frame.fn) return null;
+  const indexes = nodes.map((node) => statementIndex(list, node));
+  const [first, ...rest] = list.statements.slice(Math.min(...indexes), Math.max(...indexes) + 1);
+  if (first === undefined || indexes.includes(-1)) return null;
+  const statements: Statements = [first, ...rest];
+  if (statements.some((each) => frame.statements?.some((top) => isInside(each, top)) === false)) return null;
+  const names = statements.flatMap(declaredNames);
+  const exits = findExits(frame.fn, statements);
+  const assigned = statements.flatMap((each) =>
+    [...assignedNames(each)].flatMap((name) => findVariable(each, name) ?? []),
+  );
+  const missing = [
+    ...identifiersIn(list).filter(({ text }) => names.includes(text)),
+    ...exits.flatMap((exit) => (ts.isReturnStatement(exit) ? list.statements.slice(-1) : targetOf(exit))),
+    ...assigned,
+  ].filter((node) => !statements.some((each) => isInside(node, each)));
+  if (missing.length > 0) return growBlock(frame, [...nodes, ...missing]);
+  const returnsValue = exits.some((exit) => ts.isReturnStatement(exit) && exit.expression !== undefined);
+  return exits.length > 0 && (returnsValue || !isTail(rest.at(-1) ?? first, frame.fn)) ? null : statements;
+}
+
+/** Whether a block changes what the code around it can see, or reads a variable that may have changed by the commit. */
+function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
+  const isOwn = (node: ts.Node | null): boolean => node !== null && statements.some((each) => isInside(node, each));
+  const isLocal = (node: ts.Node): boolean => ts.isIdentifier(node) && isOwn(findVariable(node, node.text));
+  const isShared = (node: ts.Node): boolean => {
+    if (ts.isVariableDeclarationList(node)) return !/^(?:let|const)\b/.test(node.getText());
+    const target = assignedBy(node);
+    return ts.isYieldExpression(node) || (target !== null && !isLocal(target));
+  };
+  const mutates = (call: ts.CallExpression): boolean =>
+    useOf(call).kind === 'discarded' &&
+    !isLogging(call) &&
+    !isTelemetry(call) &&
+    !calls.some((each) => isInside(each.node, call) || isUnder(each, { frame, node: call }));
+  const isChanging = (name: ts.Identifier): boolean => {
+    const variable = findVariable(name, name.text);
+    const owner = variable === null || isOwn(variable) ? null : enclosingFunction(variable);
+    const isPerRound =
+      variable !== null &&
+      ts.isForStatement(variable.parent.parent) &&
+      (variable.parent.flags & ts.NodeFlags.Let) !== 0;
+    return owner !== null && !isPerRound && assignedNames(owner).has(name.text);
+  };
+  return statements.some(
+    (each) =>
+      findIn(each, isShared) !== undefined || callsIn(each).some(mutates) || identifiersIn(each).some(isChanging),
+  );
+}
