@@ -27,7 +27,7 @@ async function work() {
   const { withShapes } = await load('shapes.ts');
   process.on('message', async ({ plain, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
-    const programs = generate(first, count, batch.orm, batch.isJoined).map((each) => (concurrent && subscribers ? asSubscriber(each) : each));
+    const programs = generate(first, count, batch.orm, batch.isJoined, batch.tenancy).map((each) => (concurrent && subscribers ? asSubscriber(each) : each));
     const report = await runBatch({ ...batch, programs: plain || batch.by === 'hand' ? programs : programs.map(withShapes), shrink: concurrent ? 0 : 2 });
     process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
   });
@@ -50,6 +50,10 @@ async function main() {
   installTestTools();
   const ask = await startKeeper();
   const batches = names.flatMap((orm, at) => batchesOf(orm, orms[orm], Number(values.seed) + at * Number(values.count), Number(values.count)));
+  const { tenancies, tenantOrms } = await load('tenants.ts');
+  const settings = Object.keys(tenancies);
+  const withTenants = batches.filter(({ orm, engine }) => values.concurrent && !values.enlist && engine === 'postgresql' && tenantOrms.includes(orm));
+  for (const [at, batch] of withTenants.entries()) if (at % 2 === 1) batch.tenancy = settings[at % settings.length];
   const reports = [];
   await Promise.all(Array.from({ length: Number(values.workers) }, async () => {
     const worker = fork(here('oracle.mjs'));
@@ -83,12 +87,12 @@ function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
   }));
 }
 
-function save(folder, { orm, engine }, { rule, program, difference, before, after }) {
+function save(folder, { orm, engine, tenancy }, { rule, program, difference, before, after }) {
   const file = path.join(folder, `${orm}-${program.seed}-${rule}.txt`);
   const listing = (title, files) => Object.entries(files).map(([name, text]) => `--- ${title}: ${name}\n${text}`);
   const facts = typeof difference === 'string' ? [difference] : Object.entries(difference).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, [`${orm} on ${engine}`, ...facts, `program: ${JSON.stringify(program)}`, ...listing('before', before), ...listing('after', after)].join('\n'));
+  writeFileSync(file, [`${orm} on ${engine}${tenancy ? `, tenants by ${tenancy}` : ''}`, ...facts, `program: ${JSON.stringify(program)}`, ...listing('before', before), ...listing('after', after)].join('\n'));
   console.log(`difference: ${file}`);
 }
 

@@ -9,6 +9,7 @@ import { orms, type OrmName, type OrmSyntax } from './orms.js';
 import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
 import { folderOf, type Files } from './render.js';
 import { shapesOf } from './shapes.js';
+import { withTenants, type Tenancy } from './tenants.js';
 import { toTold } from './told.js';
 
 export { generate, orms };
@@ -23,6 +24,8 @@ export interface Batch {
   readonly isJavaScript?: boolean;
   /** Whether set-up has joined the pool. */
   readonly isJoined?: boolean;
+  /** Gives the pool hooks that set and reset a tenant, on PostgreSQL. */
+  readonly tenancy?: Tenancy;
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
@@ -64,13 +67,22 @@ export function subscribersFrom(first: number, count: number): Program[] {
   return Array.from({ length: count }, (_, at) => generateSubscriber(first + at));
 }
 
-export function contendedFrom(first: number, count: number, orm: OrmName, isJoined = false): Program[] {
-  return Array.from({ length: count }, (_, at) => generateContended(first + at, orms[orm].orm, isJoined));
+export function contendedFrom(
+  first: number,
+  count: number,
+  orm: OrmName,
+  isJoined = false,
+  tenancy?: Tenancy,
+): Program[] {
+  return Array.from({ length: count }, (_, at) =>
+    generateContended(first + at, orms[orm].orm, isJoined, tenancy !== undefined),
+  );
 }
 
 export async function runBatch(batch: Batch): Promise<Report> {
   const { engine, programs, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
-  const setting = { syntax: orms[batch.orm] as OrmSyntax, engine, isJavaScript, isJoined: batch.isJoined === true };
+  const syntax: OrmSyntax = batch.tenancy === undefined ? orms[batch.orm] : withTenants(orms[batch.orm], batch.tenancy);
+  const setting = { syntax, engine, isJavaScript, isJoined: batch.isJoined === true };
   const intact = baseFiles(setting, programs[0]?.subscription !== undefined);
   // A joined pool is made once, with the run time of the shared files.
   const base = setting.isJoined
@@ -102,6 +114,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
       const handlers = {
         old: await host.loadForMany({ ...base, ...before }, program, 1),
         rewritten: await host.loadForMany(files, program, 2),
+        leftovers: host.leftovers,
       };
       const difference = await compareContended(database, handlers, told, program.subscription === undefined ? 1 : 2);
       return difference === null ? null : { program, difference, before, after };

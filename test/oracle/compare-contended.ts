@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TestDatabase } from '../drivers/server.js';
 import { schema } from './contention.js';
-import type { Ending } from './host.js';
+import type { Ending, Leftovers } from './host.js';
 import type { Told } from './told.js';
 
 /** More than any ORM's pool has connections, so a request that needs a second one stalls the others. */
@@ -10,10 +10,12 @@ const requests = Array.from({ length: 16 }, (_, request) => ({
   id: `item-${request}`,
   from: 1 + (request % 2),
   to: 2 - (request % 2),
+  // Two neighbours have the same labels, in opposite order.
+  labels: [...(request % 2 === 0 ? 'abcd' : 'dcba')].map((letter) => `${letter}${Math.floor(request / 2)}`),
 }));
 
 /** What holds after all requests, in whatever order they ran. */
-export interface Totals {
+export interface Totals extends Leftovers {
   readonly errors: readonly string[];
   /** How many requests the handler itself has turned down. They are not among the errors. */
   readonly refused: number;
@@ -21,8 +23,12 @@ export interface Totals {
   readonly counts: Readonly<Record<string, number>>;
   /** How many rows of one request share their time. */
   readonly ties: number;
+  /** How many rows were written as another tenant than their own. */
+  readonly misplaced: number;
   readonly stored: number;
 }
+
+type DatabaseTotals = Omit<Totals, keyof Leftovers>;
 
 export interface ContendedDifference {
   readonly rule: keyof typeof rules;
@@ -61,6 +67,10 @@ const mayRepeat = (runs: Runs): boolean =>
 /** Each rule returns true if it is broken. */
 const rules = {
   stalled: ({ rewritten }: Runs) => rewritten.errors.includes('Error: stalled'),
+  'wrong-tenant': ({ rewritten }: Runs) => rewritten.misplaced > 0,
+  'tenant-in-pool': ({ rewritten }: Runs) => rewritten.leaks > 0,
+  'stale-cache': ({ rewritten, told }: Runs) =>
+    rewritten.staleEntries > 0 && (told.answered('external', 'after') || !told.answered('external', 'inside')),
   'new-error': (runs: Runs) =>
     runs.rewritten.errors.some(
       (error) =>
@@ -84,21 +94,21 @@ const rules = {
 /** Runs many requests at once through the old handler, then through the new one. Returns the first difference. */
 export async function compareContended(
   database: TestDatabase,
-  handlers: { readonly old: RunAtOnce; readonly rewritten: RunAtOnce },
+  handlers: { readonly old: RunAtOnce; readonly rewritten: RunAtOnce; leftovers(): Promise<Leftovers> },
   told: Told,
   copies: number,
 ): Promise<ContendedDifference | null> {
   const totalsOf = database.engine === 'mongodb' ? totalsOfDocuments : totalsOfRows;
-  const old = await totalsOf(database, handlers.old);
+  const old = { ...(await totalsOf(database, handlers.old)), ...(await handlers.leftovers()) };
   if (old.errors.length > 0) throw new Error(`The program fails before any rewrite: ${old.errors[0]}`);
-  const rewritten = await totalsOf(database, handlers.rewritten);
+  const rewritten = { ...(await totalsOf(database, handlers.rewritten)), ...(await handlers.leftovers()) };
   const rule = Object.keys(rules).find((name) =>
     rules[name]({ old, rewritten, told, copies, wasAsked: told.answered }),
   );
   return rule === undefined ? null : { rule, old, rewritten };
 }
 
-async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run: RunAtOnce): Promise<Totals> {
+async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run: RunAtOnce): Promise<DatabaseTotals> {
   await collection('accounts').deleteMany({});
   await collection('accounts').insertMany([1, 2].map((_id) => ({ _id, amount: 0 })));
   await reset();
@@ -112,13 +122,16 @@ async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run:
       amount: accounts.reduce((sum, { _id, amount }) => sum + _id * amount, 0),
     },
     ties: 0,
+    misplaced: 0,
     stored: (await rows('outbox')).length,
   };
 }
 
-async function totalsOfRows({ query, reset }: TestDatabase, run: RunAtOnce): Promise<Totals> {
-  const tables = ['entries', 'accounts', 'tags', 'seats', 'states'];
+async function totalsOfRows({ query, reset, engine }: TestDatabase, run: RunAtOnce): Promise<DatabaseTotals> {
+  const tables = ['entries', 'accounts', 'tags', 'seats', 'states', 'labels', 'visits'];
   await query([...schema, ...tables.map((table) => `DELETE FROM ${table}`)].join(';'));
+  // A tenant can be a role.
+  if (engine === 'postgresql') await query('GRANT ALL ON ALL TABLES IN SCHEMA public TO PUBLIC');
   await query(
     `INSERT INTO accounts VALUES ${Array.from({ length: 2 + requests.length }, (_, at) => `(${at + 1}, 0)`)}`,
   );
@@ -134,6 +147,7 @@ async function totalsOfRows({ query, reset }: TestDatabase, run: RunAtOnce): Pro
     ...summarize(endings),
     counts,
     ties: counts['states'] - (await query('SELECT DISTINCT request, made_at FROM states')).length,
+    misplaced: await numberOf("SELECT count(*) AS n FROM visits WHERE tenant <> coalesce(written_as, '')"),
     stored: await numberOf('SELECT count(*) AS n FROM outbox'),
   };
 }

@@ -10,6 +10,8 @@ export const schema = [
   'CREATE TABLE IF NOT EXISTS accounts (id integer PRIMARY KEY, amount integer NOT NULL)',
   'CREATE TABLE IF NOT EXISTS entries (request integer, account_id integer, FOREIGN KEY (account_id) REFERENCES accounts (id))',
   'CREATE TABLE IF NOT EXISTS tags (name varchar(64) PRIMARY KEY)',
+  'CREATE TABLE IF NOT EXISTS labels (name varchar(64) UNIQUE)',
+  'CREATE TABLE IF NOT EXISTS visits (tenant varchar(64) NOT NULL, written_as varchar(64))',
   'CREATE TABLE IF NOT EXISTS seats (request integer)',
   'CREATE TABLE IF NOT EXISTS states (request integer, made_at timestamp(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6))',
 ];
@@ -133,7 +135,52 @@ const Part = db.define('part', { id: { type: 'varchar(64)', primaryKey: true, va
       "const enter = (request) => new Promise((resolve, reject) => db.query('INSERT INTO entries (request) VALUES ($1)', [request], (error, result) => (error ? reject(error) : resolve(result))));",
     body: () => 'seen.push((await enter(input.request)).rowCount);',
   },
+  'unique-list': {
+    body: ({ sql }) => `try {
+  for (const name of input.labels) await ${sql("INSERT INTO labels (name) VALUES ('${name}')")};
+} catch (error) {
+  if (!['duplicate', 'unique'].some((word) => String(error).toLowerCase().includes(word))) throw error;
+}`,
+  },
+  'cache-if': { body: () => 'if (await cache.get(input.id)) await cache.del(input.id);' },
+  'cache-keys': {
+    body: () => 'const keys = await cache.keys(input.id);\nfor (const key of keys) await cache.del(key);',
+  },
+  'cache-helper': {
+    top: ({ sql }) => `async function forget(input) {
+  await ${sql('INSERT INTO entries (request) VALUES (${input.request})')};
+  const hit = await cache.get(input.id);
+  if (!hit) return;
+  await cache.del(input.id);
+}`,
+    body: () => 'await forget(input);',
+  },
 };
+
+const visit = ({ sql, syntax }: Context): string =>
+  `await ${sql(`INSERT INTO visits VALUES ('\${ownTenant()}', current_setting('${syntax.tenancy}', true))`)};`;
+
+/** For a pool that sets a tenant on each connection. See tenants.ts. */
+const tenantPieces: Record<Contention, Piece> = {
+  'own-tenant': { body: visit },
+  'each-tenant': {
+    body: (context) => `for (const tenant of tenants) await asTenant(tenant, async () => { ${visit(context)} });`,
+  },
+  'parallel-tenants': {
+    body: (context) =>
+      `await Promise.all(tenants.map((tenant) => asTenant(tenant, async () => { ${visit(context)} })));`,
+  },
+  'failing-tenant': {
+    body: (context) => `try {
+  if (input.request % 4 === 2) await ${context.sql('INSERT INTO visits VALUES (NULL, NULL)')};
+} catch {
+  throw new Error('refused');
+}
+${endings.check.body(context)}`,
+  },
+};
+
+export const tenantContentions = Object.keys(tenantPieces);
 
 const touch = (context: Context): string =>
   pieces[MONGODB.includes(context.syntax.orm) ? 'document-counter' : 'counter'].body(context);
@@ -169,11 +216,13 @@ export function asSubscriber(program: Program): Program {
 }
 
 /** The same seed always gives the same program, with one to three different contentions. */
-export function generateContended(seed: number, orm: OrmId, isJoined: boolean): Program {
+export function generateContended(seed: number, orm: OrmId, isJoined: boolean, hasTenants = false): Program {
   const random = createRandom(seed);
   const left = contentionsOf(orm, isJoined);
   const count = Math.min(left.length, 1 + Math.floor(random() * 3));
-  return contended(seed, ...Array.from({ length: count }, () => left.splice(Math.floor(random() * left.length), 1)[0]));
+  const chosen = Array.from({ length: count }, () => left.splice(Math.floor(random() * left.length), 1)[0]);
+  if (hasTenants) chosen.push(tenantContentions[Math.floor(random() * tenantContentions.length)]);
+  return contended(seed, ...chosen);
 }
 
 /** Each request writes a row of its own first, so the transaction is open for all that follows. */
@@ -188,7 +237,7 @@ export function renderContended(program: Program, { syntax, isJavaScript }: Styl
   const isMongoose = syntax.orm === 'mongoose';
   const account =
     "const Account = db.model('Account' + Math.random(), new Schema({ _id: Number, amount: Number }), 'accounts');";
-  const own = (program.contentions ?? []).map((name) => pieces[name] ?? endings[name]);
+  const own = (program.contentions ?? []).map((name) => pieces[name] ?? tenantPieces[name] ?? endings[name]);
   const work = `const seen = [];
   await ${syntax.insert((root) => root, 'input.id')};
 ${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}
@@ -202,14 +251,17 @@ ${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}
   });
 }`;
   const loader = isJavaScript ? "const DataLoader = require('dataloader');" : "import DataLoader from 'dataloader';";
+  const hasCache = program.contentions?.some((name) => name.startsWith('cache'));
   const text = `${program.contentions?.some((name) => name.endsWith('loader')) ? loader : ''}
 ${program.subscription === undefined ? '' : "import { Worker } from 'bullmq';"}
 ${isMongoose ? "import { Schema } from 'mongoose';" : ''}
+${hasCache ? "import { Redis } from 'ioredis';" : ''}
 import { channel } from '../broker';
-import { db, Item${syntax.orm === 'typeorm' ? ', Part' : ''} } from '../db';
+import { db, Item${syntax.orm === 'typeorm' ? ', Part' : ''}${syntax.tenancy === undefined ? '' : ', asTenant, ownTenant, tenants'} } from '../db';
 import { sizeOf } from '../size';
 
 ${isMongoose ? account : ''}
+${hasCache ? 'const cache = new Redis();' : ''}
 ${own.map((each) => each.top?.(context) ?? '').join('\n')}
 
 export async function place${program.seed}(input) {

@@ -9,6 +9,7 @@ import { generateClient } from '../drivers/prisma-client.js';
 import { forgetRuntimes } from '../new-process.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
 import type { Row, TestDatabase } from '../drivers/server.js';
+import { createCache } from './cache.js';
 import type { Program } from './grammar.js';
 import type { Setting } from './project.js';
 import { createQueue, type Attempt, type Consumption } from './queue.js';
@@ -34,6 +35,12 @@ export interface Outcome {
 
 export type Ending = Pick<Outcome, 'result' | 'error'>;
 
+export interface Leftovers {
+  readonly staleEntries: number;
+  /** Connections in the pool that still have a tenant. */
+  readonly leaks: number;
+}
+
 /** Runs the handlers of one project on its database. */
 export interface Host {
   load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
@@ -45,6 +52,8 @@ export interface Host {
   ): Promise<(inputs: readonly object[]) => Promise<readonly Ending[]>>;
   /** Starts a subscriber. Each run delivers one new message: the attempts of a round at once, round after round. */
   listen(files: Files, program: Program): Promise<(rounds: readonly (readonly Attempt[])[]) => Promise<Consumption>>;
+  /** Counts what the requests so far have left behind outside the database. */
+  leftovers(): Promise<Leftovers>;
   close(): Promise<void>;
 }
 
@@ -54,6 +63,7 @@ interface DbModule {
   readonly db: { getRepository(entity: unknown): unknown };
   readonly Item: unknown;
   open?(): Promise<unknown>;
+  countLeaks?(): Promise<number>;
   inRequest?(work: () => unknown): unknown;
   close(): Promise<unknown>;
 }
@@ -71,6 +81,7 @@ export async function createHost(
   const requirePackage = createRequire(path.join(folder, 'package.json'));
   const recorder = createRecorder(database);
   const queue = createQueue(database, recorder, input);
+  const redis = createCache(database);
   const shared = new Map<string, { exports: Exports }>();
   const decorators = {
     Injectable: () => () => undefined,
@@ -85,6 +96,7 @@ export async function createHost(
 
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
+    if (name === 'ioredis') return { Redis: redis.Redis };
     if (name === 'bullmq') return { Worker: queue.Worker, Queue: recorder.Queue };
     if (name === '@prisma/client') return requirePackage(generateClient(prisma, setting.engine));
     return name.startsWith('@prisma/') ? createRequire(path.join(prisma, 'package.json'))(name) : requirePackage(name);
@@ -204,6 +216,7 @@ export async function createHost(
         withDeadline(Promise.resolve().then(() => orm.inRequest?.(work) ?? work())).finally(flushNotes),
       );
     },
+    leftovers: async () => ({ staleEntries: await redis.takeStale(), leaks: (await orm.countLeaks?.()) ?? 0 }),
     async close() {
       await withDeadline(orm.close());
       for (const { exports } of shared.values()) (exports['frames'] as { disable(): void } | undefined)?.disable();

@@ -12,6 +12,8 @@ export interface OrmSyntax {
   readonly packages: readonly string[];
   readonly tool?: InstalledTool;
   readonly hasJavaScript?: boolean;
+  /** The setting that holds the tenant of a connection. See tenants.ts. */
+  readonly tenancy?: string;
   /** The module `db`: it exports `db`, `Item` and `close`. Its import lines also work as `require`. */
   module(engine: Engine): string;
   insert(root: Root, id: string): string;

@@ -61,6 +61,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     'kafkajs',
     'dataloader',
     'bullmq',
+    'ioredis',
     ...(isJavaScript ? [] : ['typescript']),
   ];
   const size =

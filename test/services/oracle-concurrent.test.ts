@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ruleOf, runBatch } from '../oracle/campaign.js';
-import { asSubscriber, contended, contentionsOf } from '../oracle/contention.js';
+import { asSubscriber, contended, contentionsOf, tenantContentions } from '../oracle/contention.js';
 import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 import '../parse-once.js';
@@ -65,6 +65,15 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
 
   it.each([
     ['the retry', 'mysql2', 'mariadb', 'child-and-parent', ', retry: true', '', 'new-error'],
+    [
+      'the deferral of a guarded delete',
+      'pg',
+      'postgresql',
+      'cache-if',
+      'afterCommit(async',
+      '((run) => run())(async',
+      'stale-cache',
+    ],
     ['READ COMMITTED', 'mysql2', 'mariadb', 'find-or-create', ", isolation: 'read-committed'", '', 'other-result'],
     [
       'the turns of parallel transactions',
@@ -97,5 +106,24 @@ describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits 
     });
     expect(summaryOf(report)).toEqual([]);
     expect(report.covered).toContain(answer);
+  });
+});
+
+describe.skipIf(!postgresql.available)('a pool that sets a tenant on each connection', () => {
+  it.each([
+    ['knex', 'role'],
+    ['sequelize', 'app.tenant'],
+    ['knex', 'search_path'],
+    ...repetitions(['knex', 'app.tenant'], ['sequelize', 'role'], ['sequelize', 'search_path']),
+  ])('keeps tenants apart with %s and %s', async (orm, tenancy) => {
+    const handlers = tenantContentions.map((name, at) => contended(at + 1, name));
+    const subscribers = tenantContentions.map((name, at) => asSubscriber(contended(at + 11, name)));
+    const report = await run(orm, 'postgresql', [], {
+      isJoined: true,
+      tenancy,
+      programs: [...subscribers, ...handlers],
+    });
+    expect(summaryOf(report)).toEqual([]);
+    expect(report.refusals).toEqual([]);
   });
 });
