@@ -12,13 +12,16 @@ export interface Release {
 export const firstRelease: Release = { version: '0.1.0', folder: path.resolve('fixtures/release-0.1.0') };
 export const secondRelease: Release = { version: '0.2.0', folder: path.resolve('fixtures/release-0.2.0') };
 export const symfonyRelease: Release = { ...secondRelease, folder: path.join(secondRelease.folder, 'symfony') };
+export const thirdRelease: Release = { version: '0.3.0', folder: path.resolve('fixtures/release-0.3.0') };
+export const thirdSymfonyRelease: Release = { ...thirdRelease, folder: path.join(thirdRelease.folder, 'symfony') };
+export const sharedRelease: Release = { ...thirdRelease, folder: path.join(thirdRelease.folder, 'shared') };
 
 /** The releases of the Node project. Each also has `surface/`. */
-export const releases = [firstRelease, secondRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease];
 
 export const evidenceFile = '.outboxify/evidence.json';
 
-/** The line that the user added to a generated file. */
+/** The line that the user added to a generated file. Only the flat layout of 0.1.0 and 0.2.0 has that file. */
 export const userEdit = {
   file: 'src/outbox/store.ts',
   line: "  if (!type.includes('.')) throw new TypeError('Our message types have a dot in their name.');\n",

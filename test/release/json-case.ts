@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { run, runOk } from './command-line.js';
 import { copyProject, editFile, restoreDatabase, userEdit, type Release } from './fixture.js';
@@ -26,7 +26,8 @@ export async function runCase(release: Release, testCase: JsonCase, databaseUrl:
   const { command, database = false, without = [], after } = testCase;
   const project = copyProject({ release });
   // A template may change the same lines, and a merge conflict rightly changes the exit code of `update`.
-  editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));
+  if (existsSync(path.join(project, userEdit.file)))
+    editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));
   for (const file of without) rmSync(path.join(project, file), { recursive: true });
   if (database) await restoreDatabase(databaseUrl, release);
   if (after !== undefined) await runOk(project, after.split(' '));

@@ -6,11 +6,11 @@ import { loadBuilt, run, runOk } from './command-line.js';
 import {
   copyProject,
   editFile,
+  firstRelease,
   readCutOver,
   readJson,
   readOriginals,
   readText,
-  secondRelease,
   type Release,
 } from './fixture.js';
 
@@ -105,11 +105,11 @@ export function describeStoredFiles(release: Release): void {
       const project = copyProject({ release });
       await runOk(project, ['rewrite', 'ParcelsService.pack', '--undo', '--write']);
       await runOk(project, ['inbox', 'LabelsController.onParcelPacked', '--undo', '--write']);
-      if (release === secondRelease) await runOk(project, ['rewrite', 'ReturnsService.accept', '--undo', '--write']);
+      if (release !== firstRelease) await runOk(project, ['rewrite', 'ReturnsService.accept', '--undo', '--write']);
       for (const [file, original] of readOriginals(release)) expect(readText(project, file), file).toBe(original);
       const left = readdirSync(path.join(project, '.outboxify'), { recursive: true, encoding: 'utf8' });
       // The relay imports the route of each captured handler, so a record keeps track of that file.
-      const kept = release === secondRelease ? ['ParcelsService', 'ReturnsService'] : [];
+      const kept = release !== firstRelease ? ['ParcelsService', 'ReturnsService'] : [];
       expect(left.filter((file) => /^undo.+\.json$/.test(file)).sort()).toEqual(
         kept.map((name) => expect.stringMatching(`${name}.*\\.kept-`)),
       );

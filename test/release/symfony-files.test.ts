@@ -4,11 +4,23 @@ import { describe, expect, it } from 'vitest';
 import type { ScanResult } from '../../src/index.js';
 import { outboxify } from '../cli/in-process.js';
 import { run, runOk } from './command-line.js';
-import { copyProject, editFile, readCutOver, readOriginals, readText, symfonyRelease as release } from './fixture.js';
+import {
+  copyProject,
+  editFile,
+  readCutOver,
+  readOriginals,
+  readText,
+  symfonyRelease as release,
+  thirdSymfonyRelease,
+} from './fixture.js';
 
 const move = ['update', '--move-runtime', '--write'];
 
-describe.each(['as it is', 'with its run time moved'])('the Symfony project of 0.2.0, %s,', (state) => {
+describe.each([
+  ['0.2.0', 'as it is', release],
+  ['0.2.0', 'with its run time moved', release],
+  ['0.3.0', 'as it is', thirdSymfonyRelease],
+])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });
     if (state !== 'as it is') await runOk(project, move);

@@ -1,4 +1,4 @@
-import { symlinkSync } from 'node:fs';
+import { existsSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { run } from './command-line.js';
@@ -20,7 +20,7 @@ export interface UpdatedProject {
 export async function updateProject(release: Release, ...flags: string[]): Promise<UpdatedProject> {
   const folder = copyProject({ release });
   const { exitCode, stdout, stderr } = await run(folder, ['update', '--write', ...flags]);
-  const mergedFile = flags.includes('--move-runtime') ? '' : readText(folder, userEdit.file);
+  const mergedFile = existsSync(path.join(folder, userEdit.file)) ? readText(folder, userEdit.file) : '';
   // A conflict is the right result only if the template has changed the lines next to the user's edit.
   const mayConflict = !readText('templates/outbox', 'store.ts').includes(linesAroundEdit);
   if (exitCode === 1 && mayConflict) editFile(folder, userEdit.file, (text) => text.replace(conflict, '$2'));

@@ -1,11 +1,14 @@
-import { secondRelease } from '../release/fixture.js';
+import { secondRelease, thirdRelease } from '../release/fixture.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
 import { freshDatabase } from './service.js';
 
-describeStoredFiles(secondRelease);
+const database = await freshDatabase();
 
-describeStoredRows(secondRelease, await freshDatabase(), {
-  lastError: 'The message is too large.',
-  pending: ['pending-1', 'pending-2', 'sent'],
-});
+for (const release of [secondRelease, thirdRelease]) {
+  describeStoredFiles(release);
+  describeStoredRows(release, database, {
+    lastError: 'The message is too large.',
+    pending: ['pending-1', 'pending-2', 'sent'],
+  });
+}

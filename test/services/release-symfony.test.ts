@@ -9,7 +9,8 @@ import {
   query,
   readCutOver,
   restoreDatabase,
-  symfonyRelease as release,
+  symfonyRelease,
+  thirdSymfonyRelease,
 } from '../release/fixture.js';
 import { SymfonyApp } from '../symfony/symfony-app.js';
 import { eventually } from './relay-kit.js';
@@ -31,7 +32,7 @@ async function readEffects(): Promise<string[]> {
   return rows.map(({ effect }) => effect).sort();
 }
 
-async function openApp(dump?: string): Promise<SymfonyApp> {
+async function openApp(release = symfonyRelease, dump?: string): Promise<SymfonyApp> {
   await restoreDatabase(database.url, release, dump);
   onTestFinished(() =>
     withChannel((channel) => Promise.all([channel.deleteQueue(exchange), channel.deleteExchange(exchange)])).then(
@@ -69,37 +70,43 @@ async function deliver(app: SymfonyApp): Promise<number> {
 /** The effects of the two pending rows that the legacy publish missed. It has delivered the other three. */
 const missed = ['guest 4 welcome', 'room 4'];
 
-describe.skipIf(!php.available || !rabbitmq.available || !database.available)('the Symfony project of 0.2.0', () => {
-  it('takes a further rewrite and inbox without update, and runs', async () => {
-    const app = await openApp();
-    await app.outboxify('check', '--db', database.url);
-    await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
-    await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
-    await app.deploy();
-    const before = await readEffects();
-    await (await app.serve()).post('/guests/1/email', { email: 'zoe@example.org' });
-    expect(await deliver(app)).toBe(5 + 2);
-    expect(await readEffects()).toEqual(
-      [...before, ...missed, 'guest 1 confirm_email', 'guest 1 email_changed'].sort(),
-    );
-  });
+const lacksServices = !php.available || !rabbitmq.available || !database.available;
 
-  it('runs after update: both handlers note their sends, and each old and new event has its effect once', async () => {
-    const app = await openApp();
-    await app.outboxify('update', '--write');
-    await app.deploy();
-    const before = await readEffects();
-    const server = await app.serve();
-    await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
-    await server.post('/rooms/5/closure', { reason: 'painting' });
-    await eventually(
-      () => countRows("last_error = 'legacy publish: sent'"),
-      (count) => count === 2,
-    );
-    expect(await deliver(app)).toBe(5 + 2 * 2);
-    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
-  });
+describe.skipIf(lacksServices).each([symfonyRelease, thirdSymfonyRelease])(
+  'the Symfony project of $version',
+  (release) => {
+    it('takes a further rewrite and inbox without update, and runs', async () => {
+      const app = await openApp(release);
+      await app.outboxify('check', '--db', database.url);
+      await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
+      await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
+      await app.deploy();
+      const before = await readEffects();
+      await (await app.serve()).post('/guests/1/email', { email: 'zoe@example.org' });
+      expect(await deliver(app)).toBe(5 + 2);
+      expect(await readEffects()).toEqual(
+        [...before, ...missed, 'guest 1 confirm_email', 'guest 1 email_changed'].sort(),
+      );
+    });
 
+    it('runs after update: both handlers note their sends, and each old and new event has its effect once', async () => {
+      const app = await openApp(release);
+      await app.outboxify('update', '--write');
+      await app.deploy();
+      const before = await readEffects();
+      const countNoted = (): Promise<number> => countRows("last_error = 'legacy publish: sent'");
+      const noted = await countNoted();
+      const server = await app.serve();
+      await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
+      await server.post('/rooms/5/closure', { reason: 'painting' });
+      await eventually(countNoted, (count) => count === noted + 2);
+      expect(await deliver(app)).toBe(5 + 2 * 2);
+      expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+    });
+  },
+);
+
+describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   it('reads its old rows and queued messages after the move of its run time', async () => {
     const app = await openApp();
     await app.deploy();
@@ -114,7 +121,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
   });
 
   it('keeps its old rows pending at the cut-over, and the updated relay sends them after --unnoted deliver', async () => {
-    const app = await openApp('database-before-cut-over.sql');
+    const app = await openApp(symfonyRelease, 'database-before-cut-over.sql');
     rmSync(path.join(app.root, evidenceFile));
     await app.outboxify('update', '--write');
     await run(app.root, ['ops', 'cut-over', '--db', database.url, '--write']);
