@@ -3,6 +3,7 @@ import { isInFolder } from '../../../workspace/paths.js';
 import { findOuterUsers } from '../../../workspace/php-sources.js';
 import { checkKernelWiring } from './kernels.js';
 import { describeSubject, type Plan } from './plan-state.js';
+import { checkTenantTables } from './tenants.js';
 
 /** Refuses a service that lacks the generated class, or cannot have it. */
 export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
@@ -34,6 +35,7 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
     );
   else checkKernelWiring(plan, role);
+  checkTenantTables(plan, role);
 }
 
 /** Another application that loads the class would not find this one's generated code. */

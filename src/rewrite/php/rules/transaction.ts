@@ -17,6 +17,7 @@ import { checkExternalCalls } from './external-calls.js';
 import { checkCaughtFlushes } from './flushes.js';
 import { checkLocks } from './locks.js';
 import { findLeftOpen } from './open-transactions.js';
+import { checkSettings } from './tenants.js';
 import { checkThrows } from './throws.js';
 
 /** Checks what one transaction around a region would change. Each early commit leaves the later rules less to ask. */
@@ -26,6 +27,7 @@ export function checkTransaction(plan: ScopePlan): void {
   if (plan.isJoined) return checkClosedManager(plan);
   checkLocks(plan);
   checkStatements(plan);
+  checkSettings(plan);
   checkCaughtFlushes(plan, DATABASE_ERRORS);
   checkBatches(plan);
   checkExternalCalls(plan);

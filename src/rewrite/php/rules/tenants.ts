@@ -1,0 +1,71 @@
+/** Rules for services that switch their connection between tenants: by a setting, a schema or a database. */
+import { sourceOf } from '../../../frontends/php/syntax.js';
+import { findUnqualifiedTables } from '../../../workspace/tenants.js';
+import { questionId } from '../../engine/verdict.js';
+import { argumentValues, describe } from '../source/nodes.js';
+import { oncePerService } from '../trace/code.js';
+import { isWrite, mayPrecede, type Step } from '../trace/steps.js';
+import type { Plan, ScopePlan } from './plan-state.js';
+
+const findDatabaseSwitch = oncePerService(({ project }) =>
+  project
+    .sourcesMentioning('dbname')
+    .find(
+      ({ text }) =>
+        /\b(?:extends|implements)\s[^{]*(?:Connection|Driver|Middleware)/.test(text) &&
+        /\bdbname['"]\]?\s*=>?[^=;,]*\$/.test(text),
+    ),
+);
+
+/** Checks that every tenant's rows go to a table that exists, and that a relay reads. */
+export function checkTenantTables({ code, verdict }: Plan, role: 'outbox' | 'inbox'): void {
+  const tables = findUnqualifiedTables(code.context.workspace, code.context.service);
+  if (tables?.keepsPublic === true) verdict.notes.add(`${tables.message} ${tables.fix}`);
+  else if (tables !== null) verdict.refuse(`no-${role}`, `${tables.message} ${tables.fix}`);
+  const file = findDatabaseSwitch(code);
+  if (file === undefined) return;
+  verdict.ask(
+    questionId('database', file.path),
+    `'${file.path}' chooses a connection's database at run time, as for tenants. Does each database of the default connection get the tables and a relay of its own?`,
+    [
+      {
+        value: 'yes',
+        text: 'Rows go to the database that is selected at the time. Without the tables there, every call fails. Without a relay there, its events are never delivered at outbox-only, and no check or metric shows that.',
+      },
+    ],
+  );
+}
+
+const SETTING =
+  /^(?:sprintf\(\s*)?['"]\s*(?:(?:RE)?SET\s+(?:LOCAL\s|SESSION\s|ROLE\b|ALL\b|SCHEMA\b|search_path\b|\w+\.\w)|SELECT\s+set_config\()/i;
+const LOCAL = /\bSET\s+LOCAL\s|,\s*true\s*\)/i;
+
+function sqlOf({ file, node }: Step): string {
+  return sourceOf(file, argumentValues(node)[0]);
+}
+
+/** PostgreSQL undoes a SET or RESET with a rollback, and keeps a SET LOCAL beyond a savepoint. */
+export function checkSettings({ code, steps, verdict }: ScopePlan): void {
+  const settings = code.isOnMysql ? [] : steps.filter((step) => SETTING.test(sqlOf(step)));
+  if (settings.length === 0) return;
+  const queries = steps.filter((step) => (isWrite(step) || step.kind === 'read') && !settings.includes(step));
+  const locals = settings.filter((step) => LOCAL.test(sqlOf(step)));
+  const [first, second] = settings.filter((step) => !locals.includes(step));
+  if (
+    first !== undefined &&
+    (second === undefined || /\bRESET\b/i.test(sqlOf(first))) &&
+    queries.some((query) => mayPrecede(query, first))
+  )
+    verdict.refuse(
+      'query-unsupported',
+      `A rollback would undo ${describe(first)}, and leave the connection with its earlier role or setting. Move it after the last publish.`,
+    );
+  const hasOwnSetting = (query: Step): boolean =>
+    locals.some(({ transactions: [own] }) => own !== undefined && own.node === (query.transactions[0] ?? query).node);
+  const lasting = locals.find((local) => queries.some((query) => mayPrecede(local, query) && !hasOwnSetting(query)));
+  if (lasting !== undefined)
+    verdict.refuse(
+      'query-unsupported',
+      `${describe(lasting)} would last until the scope commits, and so apply to later queries. Put those into the same transaction, or after the last publish.`,
+    );
+}
