@@ -36,6 +36,8 @@ async function openStack(name: Dialect | 'mongodb'): Promise<Stack> {
     return { ...stack, url: stack.at.url, root: temporaryProject({ 'package.json': '{}' }) };
   }
   const project = await connect(stacks[0], mongodb.url);
+  // The relay's order among documents of one millisecond comes from this index.
+  await project.client.db().collection('outbox').createIndex({ status: 1, occurred_at: 1, available_at: 1 });
   return {
     ...project,
     root: project.folder,
