@@ -36,6 +36,12 @@ test("the generated PHP finds the outbox and the inbox under a tenant's search p
   expect(result).toEqual([true, false]);
   expect(await shop.rows()).toMatchObject([{ error: 'legacy publish: sent' }]);
   await shop.relay();
+  const checked = await outboxify(['check', '--format', 'json'], { cwd: shop.root });
+  expect(
+    (JSON.parse(checked.stdout) as { problems: { subject: string }[] }).problems.filter(
+      ({ subject }) => subject !== 'code',
+    ),
+  ).toEqual([]);
   expect(shop.sent()).toHaveLength(2);
 });
 

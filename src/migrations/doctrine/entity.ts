@@ -2,7 +2,7 @@ import { indexColumns, type NewTable } from '../../schema/create.js';
 import { indexName, type TableRole } from '../../schema/tables.js';
 import { optionsOf, type DoctrineColumn } from './columns.js';
 import { quoted } from './php.js';
-import { mappedName } from './statements.js';
+import { mappedName, mappedSchema } from './statements.js';
 
 export const entityClasses: Readonly<Record<TableRole, string>> = { outbox: 'OutboxMessage', inbox: 'InboxMessage' };
 
@@ -62,7 +62,7 @@ export function entityText(input: EntityInput, { opening, indent, isTyped }: Ent
 function classHead({ table: { spec, options }, kind }: EntityInput): readonly string[] {
   const index = indexName(spec, options.name);
   const keys = indexColumns(spec, options);
-  const [name, schema] = [mappedName(options.name), options.schema === null ? null : mappedName(options.schema)];
+  const [name, schema] = [mappedName(options.name), mappedSchema(options.schema)];
   const words = `${purpose[spec.role]} Index and key are declared because a diff drops what is not.`;
   if (kind === 'xml') return ['/**', ` * ${purpose[spec.role]}`, ' */'];
   if (kind === 'attributes') {

@@ -77,3 +77,8 @@ function declaration(
     collation === null ? ['', ''] : [` CHARACTER SET ${collation[0]}`, ` COLLATE ${collation[1]}`];
   return `${name} ${type.sql[dialect]}${charset}${value}${isNullable ? '' : ' NOT NULL'}${order}`;
 }
+
+/** DBAL lists the tables of `public` without their schema. If a mapping named it, each diff would drop the table. */
+export function mappedSchema(schema: string | null): string | null {
+  return schema === null || schema === 'public' ? null : mappedName(schema);
+}

@@ -2,7 +2,7 @@ import { indexColumns } from '../../schema/create.js';
 import { indexName } from '../../schema/tables.js';
 import { optionsOf, type DoctrineColumn } from './columns.js';
 import { entityClasses, type EntityInput } from './entity.js';
-import { mappedName } from './statements.js';
+import { mappedName, mappedSchema } from './statements.js';
 
 const usual =
   '<doctrine-mapping xmlns="http://doctrine-project.org/schemas/orm/doctrine-mapping"\n                  xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"\n                  xsi:schemaLocation="http://doctrine-project.org/schemas/orm/doctrine-mapping https://www.doctrine-project.org/schemas/orm/doctrine-mapping.xsd">';
@@ -15,7 +15,8 @@ export function xmlText(
   const root = /<doctrine-mapping[^>]*>/.exec(beside ?? '')?.[0] ?? usual;
   const indent = /^([ \t]+)<entity\b/m.exec(beside ?? '')?.[1] ?? '    ';
   const index = indexName(spec, options.name);
-  const schema = options.schema === null ? '' : ` schema="${mappedName(options.schema)}"`;
+  const mapped = mappedSchema(options.schema);
+  const schema = mapped === null ? '' : ` schema="${mapped}"`;
   const lines = [
     `<entity name="${namespace}\\${entityClasses[spec.role]}" table="${mappedName(options.name)}"${schema}>`,
     ...(index === null

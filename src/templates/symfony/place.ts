@@ -178,6 +178,8 @@ function adapt({ workspace, service, tables }: SymfonyTarget, name: string, text
       'IS_PARTITIONED = false',
       `IS_PARTITIONED = ${tables.partitions != null}`,
     );
+  // This class compares the name with the mapping's, which leaves `public` out.
+  if (name === 'Doctrine/PartitionedSchema.php') return text.replace("TABLE = 'public.", "TABLE = '");
   if (name.startsWith('Relay/')) return withOwnColumns(text, tables).replace('example-service', unitName(service.name));
   // Two tickets for one concert would share an `eventId`, and the inbox would drop the second.
   if (text.includes("PROPERTY = 'eventId'") && hasEventEntity(workspace, service))
