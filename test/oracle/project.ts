@@ -180,8 +180,10 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
 }
 
 /** Depends only on the kind of the question, so that a program keeps its answers while it is shrunk. */
-function choiceOf({ answerSeed }: Program, id: string, count: number): number {
+function choiceOf({ answerSeed, contentions }: Program, id: string, count: number): number {
   const [kind = ''] = id.split(':');
+  // This handler expects duplicates, so its owner keeps them caught. The other choice says that they fail the handler.
+  if (kind === 'failure' && contentions?.includes('unique-list')) return count - 1;
   // These ask for a fact, and only the first choice is true of the generated code.
   if (answerSeed === undefined || ['effect', 'model', 'connection'].includes(kind)) return 0;
   return Math.floor(createRandom(answerSeed + 1 / (2 + kind.length))() * count);
