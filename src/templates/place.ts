@@ -55,6 +55,7 @@ const inboxScopeFiles = [
   'enlist.ts',
   'integration-event.ts',
   'legacy-send.ts',
+  'mocks.ts',
   'note-rows.ts',
   'process-wide.ts',
   'payload-cipher.ts',

@@ -1,9 +1,11 @@
+import { types } from 'node:util';
 import { toAggregateId } from './aggregate-id.js';
 import { allows, type CapturedRoute, type Delivery } from './delivery.js';
 import { integrationEvent, isUuid } from './integration-event.js';
 import { expectCall, reportsResult, watchResult, watchSend, type OnSent } from './legacy-send.js';
+import { findMock, isTestRun, lacksSettings } from './mocks.js';
 import { reportUnstored } from './scope-reports.js';
-import { frames, nameOf, runtime, type Frame, type SendMode } from './scope.js';
+import { commitSoFar, frames, nameOf, runtime, track, type Frame, type SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
 /** A call of a broker's client. */
@@ -35,6 +37,8 @@ export interface CapturedCall {
 /** Reads the calls of one kind of client. */
 export interface Bus {
   readonly transport: string;
+  /** For a bus that reads settings from the client: a real client has at least one of these fields. */
+  readonly clientFields?: readonly string[];
   read(call: ClientCall, newId: () => string): CapturedCall;
   /** Waits for a send whose result is not a promise. */
   settle?(result: unknown): Promise<unknown>;
@@ -52,10 +56,9 @@ export function capture<Client>(bus: Bus, client: Client): Client {
   const get =
     (_: object, method: string) =>
     (...args: unknown[]) =>
-      defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) => {
-        const result = onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent);
-        return bus.settle === undefined ? result : bus.settle(result);
-      });
+      defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
+        onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
+      );
   return new Proxy({}, { get }) as Client;
 }
 
@@ -69,12 +72,16 @@ export function captureCall<Args extends unknown[] | [], Result>(
   if (frame === null) return send(...call.args);
   // The callback for a function of a package is nothing but its call, so it has that call's result.
   const isPlain = bus.transport === 'call';
-  defer(frame, bus, isPlain ? { ...call, notesSend: true } : call, (sent, onSent) => {
+  const given = isPlain ? { ...call, notesSend: true } : call;
+  let hasRun = false;
+  const answer = defer(frame, bus, { ...given, isBlock: true }, (sent, onSent) => {
+    hasRun = true;
     const run = (): Result => send(...(sent as Args));
     if (onSent === undefined) return run();
     return isPlain ? watchResult(call.method, run(), onSent) : expectCall(sent, onSent, run);
   });
-  const result: unknown = Promise.resolve();
+  const isDirect = hasRun || lacksSettings(call.client, bus.clientFields);
+  const result: unknown = isDirect ? answer : Promise.resolve();
   return result as Result;
 }
 
@@ -103,32 +110,115 @@ function frameFor({ transport }: Bus): Frame | null {
 
 type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
 
-function defer(frame: Frame, bus: Bus, call: ClientCall, send: Send): unknown {
+/** `isBlock`: the send is the callback of `captureCall`, which waits for the client's result itself. */
+type Call = ClientCall & { readonly isBlock?: boolean };
+
+function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const { scope, options } = frame;
-  if (options.inbox !== undefined) return postpone(frame, bus, call, send);
-  const routes = options.events.filter(({ transport }) => transport === bus.transport);
-  const [fallback] = routes;
+  const mock = findMock(call.client, call.method);
+  if (options.inbox !== undefined)
+    return mock === null || usesDatabase(frame) ? postpone(frame, bus, call, send) : send(call.args);
+  if (mock !== null) return callMock(frame, bus, call, send);
+  if (lacksSettings(call.client, bus.clientFields)) return sendUnstored(frame, bus, call, send);
+  // A test without a database stores nothing, so its client gets the call without the id.
+  const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
   try {
-    if (fallback === undefined)
-      throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
-    const { messages, args, result } = bus.read(call, newId);
-    const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+    const { rows, mode, args, result } = readRows(frame, bus, call);
     for (const row of rows) warnOfSharedId(frame, row);
     for (const row of rows) warnOfMissingId(row);
-    const reportsSend = call.notesSend === true && reportsResult(call.method, args);
     scope.deferred.push({
       rows,
-      mode: modeOf(frame, rows[0]?.type ?? fallback.type),
+      mode,
       frame,
-      reportsSend,
-      run: (onSent) => send(args, onSent),
+      reportsSend: call.notesSend === true && reportsResult(call.method, args),
+      run: (onSent) => settle(bus, call, send(isUnitTest() ? withOwnCallback(call.args) : args, onSent)),
     });
     return result;
   } catch (error) {
+    // A unit test often leaves the destination unset.
+    if (isUnitTest() && /its destination is/.test(String(error))) return sendUnstored(frame, bus, call, send);
     // Even if the publisher catches this, the write must not commit without its event.
     scope.failure ??= { error };
     throw error;
   }
+}
+
+interface ReadRows extends Omit<CapturedCall, 'messages'> {
+  readonly rows: readonly (OutboxRow & { readonly delivery: string })[];
+  readonly mode: SendMode;
+}
+
+function readRows(frame: Frame, bus: Bus, call: ClientCall): ReadRows {
+  const routes = frame.options.events.filter(({ transport }) => transport === bus.transport);
+  const [fallback] = routes;
+  if (fallback === undefined)
+    throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
+  const { messages, args, result } = bus.read(call, newId);
+  const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+  return { rows, args, result, mode: modeOf(frame, rows[0]?.type ?? fallback.type) };
+}
+
+function settle(bus: Bus, { isBlock }: Call, result: unknown): unknown {
+  return isBlock === true || bus.settle === undefined ? result : bus.settle(result);
+}
+
+function usesDatabase({ scope: { transaction, joined } }: Frame): boolean {
+  return transaction.writes > 0 || transaction.hasBegun || joined !== null;
+}
+
+/** A mock gets the call as it is written, at both stages. Its row is stored too, if the call names a destination. */
+function callMock(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const { deferred } = frame.scope;
+  // A spy may reach a real subscriber, which has to find the write committed.
+  const waits = usesDatabase(frame) && findMock(call.client, call.method) === 'spy';
+  const args = withOwnCallback(call.args);
+  let read: ReadRows;
+  try {
+    read = readRows(frame, bus, waits ? call : { ...call, args });
+  } catch {
+    return sendUnstored(frame, bus, call, send);
+  }
+  deferred.push({ rows: read.rows, mode: read.mode, frame, run: () => undefined });
+  if (!waits) return sendNow(frame, call, send);
+  deferred.push({ rows: [], mode: read.mode, frame, run: () => settle(bus, call, send(args)) });
+  return read.result;
+}
+
+/** Gives the caller the client's own answer. As with a deferred send, a rejection does not undo the writes before it. */
+function sendNow(frame: Frame, call: Call, send: Send): unknown {
+  const result = send(call.args);
+  if (!usesDatabase(frame) || !types.isPromise(result)) return result;
+  return Promise.resolve(result).catch(async (error: unknown) => {
+    await commitSoFar();
+    throw error;
+  });
+}
+
+/** Sends a message whose destination cannot be read, as the code did without an outbox. With a database, that is reported. */
+function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const name = nameOf(frame.scope);
+  const report = (): void => {
+    reportUnstored(name, usesDatabase(frame) ? 'unknown-client' : 'no-write', 1);
+    if (!usesDatabase(frame) || unknownClients.has(name)) return;
+    unknownClients.add(name);
+    console.warn(
+      `outbox: '${name}' is sent without an outbox row, because its '${bus.transport}' client does not show where the message goes. Unless it is a mock, pass the library's own client to 'capture'.`,
+    );
+  };
+  frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
+  if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
+  // It may be a wrapper of a real client, whose subscriber has to find the write committed.
+  return track(frame.scope, commitSoFar()).then(() => send(call.args));
+}
+
+const unknownClients = new Set<string>();
+
+/** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
+function withOwnCallback(args: readonly unknown[]): readonly unknown[] {
+  const report = (error: unknown): void => {
+    if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+  };
+  return typeof args[args.length - 1] === 'function' ? [...args.slice(0, -1), report] : args;
 }
 
 /** An older `integration-event` file leaves out the digits by which a copied id is recognised. */
@@ -173,17 +263,13 @@ function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly
 }
 
 /** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
-function postpone(frame: Frame, bus: Bus, call: ClientCall, send: Send): unknown {
+function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const callback = call.args[call.args.length - 1];
-  const hasCallback = typeof callback === 'function';
-  const report = (error: unknown): void => {
-    if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
-  };
   frame.scope.deferred.push({
     rows: [],
     mode: 'caught',
     frame,
-    run: () => send(hasCallback ? [...call.args.slice(0, -1), report] : call.args),
+    run: () => settle(bus, call, send(withOwnCallback(call.args))),
   });
   try {
     return bus.read(call, newId).result;

@@ -29,8 +29,11 @@ export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
   );
 }
 
-/** `no-write`: the scope saw no write. `early-commit` and `late`: the message came after the scope's commit. */
-export type UnstoredReason = 'no-write' | 'early-commit' | 'late';
+/**
+ * `no-write`: the scope saw no write. `early-commit` and `late`: the message came after the scope's commit.
+ * `unknown-client`: the client did not show the destination.
+ */
+export type UnstoredReason = 'no-write' | 'early-commit' | 'late' | 'unknown-client';
 
 export function reportUnstored(scope: string, reason: UnstoredReason, count: number): void {
   const help = 'Messages of a scope that were sent without an outbox row.';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { redisPubSubBus } from '../../templates/outbox/buses/redis.js';
 import type { InboxOptions } from '../../templates/outbox/with-inbox.js';
 import type { Runtime } from './runtime.js';
@@ -123,7 +123,9 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
     it.each([message, {}])('logs a stored send that fails after the commit, and goes on: %#', async (given) => {
       const { scope, add, client, runtime, state, sent } = kit();
       const log = vi.spyOn(console, 'error').mockImplementation(ignore);
-      vi.spyOn(client, 'send').mockRejectedValue(failure);
+      const { send } = client;
+      client.send = () => Promise.reject(failure);
+      onTestFinished(() => void (client.send = send));
       const work = (): Promise<unknown> =>
         scope(() => add('a')).then(() => runtime.afterCommit(() => sent.push('ack')));
       await deliver(work, { message: given });

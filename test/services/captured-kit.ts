@@ -5,6 +5,7 @@ import type { CapturedRoute, Delivery } from '../../templates/outbox/delivery.js
 import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
 import { openFrame, withOutbox } from '../../templates/outbox/scope.js';
 import type { OutboxRow } from '../../templates/outbox/types.js';
+import { countWrite } from '../templates/count-write.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase } from './service.js';
 
@@ -93,6 +94,7 @@ export function routeOf({ bus, route }: Pick<Call, 'bus' | 'route'>): CapturedRo
 /** Makes the call in a scope, and then overwrites its arguments. Returns the rows as they come back from jsonb columns. */
 export async function captureRows(call: Call, isSent = true): Promise<CapturedOutboxMessage[]> {
   const rows = await withOutbox({ stage: 'dual-publish', events: [routeOf(call)] }, async () => {
+    countWrite();
     const args = call.args();
     await invoke(call, capture(call.bus, call.client), args);
     expect(JSON.stringify(args, bigintsAsText)).toBe(JSON.stringify(call.args(), bigintsAsText));

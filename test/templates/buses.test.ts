@@ -18,6 +18,7 @@ import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { messageIdOf } from '../../templates/outbox/message-id.js';
 import { withOutbox, type ScopeOptions } from '../../templates/outbox/scope.js';
 import { freshDatabase } from '../services/service.js';
+import { countWrite } from './count-write.js';
 import { bodies, expectStoredWhole } from './stored-bodies.js';
 
 const database = await freshDatabase();
@@ -104,6 +105,7 @@ describe('an id that the caller has set', () => {
       sendToQueue: (_: string, content: Buffer, properties: object) => sent.push({ content, properties }),
     };
     await withOutbox(options, async () => {
+      countWrite();
       for (const queue of ['a', 'b'])
         capture(amqpBus, channel).sendToQueue(queue, Buffer.from(JSON.stringify(own)), { headers: own });
     });
@@ -117,6 +119,7 @@ describe('an id that the caller has set', () => {
     const redis = { publish: (_: string, body: string) => sent.push(body) };
     const events = [{ type: 'seat.sold', transport: 'redis-pubsub', destinations: ['*'] }];
     const body = await withOutbox({ ...options, events }, async () => {
+      countWrite();
       const made = JSON.stringify(integrationEvent({}));
       for (const name of ['a', 'b', 'c']) capture(redisPubSubBus, redis).publish(name, made);
       return made;
@@ -164,6 +167,7 @@ it('captureCall runs its block at once outside a scope, and with the id after th
 
   await publish();
   await withOutbox(options, async () => {
+    countWrite();
     await publish();
     expect(sent).toEqual(['{}']);
   });

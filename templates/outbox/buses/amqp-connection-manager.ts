@@ -5,8 +5,9 @@ import { answerCallback, assertMethod, cannotStore, clientOf, describe, toText }
 import { isObject } from './snapshot.js';
 
 /** `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */
-export const channelWrapperBus: Bus = {
+export const channelWrapperBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'amqp',
+  clientFields: ['_json', '_messages'],
   read(call, newId) {
     assertMethod('channelWrapperBus', call, ['publish', 'sendToQueue']);
     const isJson = Boolean(clientOf('channelWrapperBus', call)['_json']);

@@ -8,8 +8,9 @@ import type { Fields } from './snapshot.js';
 const defaultName = '__default__';
 
 /** `add` and `addBulk` of a Queue of Bull. */
-export const bullBus: Bus = {
+export const bullBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'bull',
+  clientFields: ['name'],
   read(call, newId) {
     assertMethod('bullBus', call, ['add', 'addBulk']);
     const queue = settingsOf(clientOf('bullBus', call));

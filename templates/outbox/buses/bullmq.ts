@@ -5,8 +5,9 @@ import { serverOf } from './redis-server.js';
 import type { Fields } from './snapshot.js';
 
 /** `add` and `addBulk` of a Queue of BullMQ. */
-export const bullmqBus: Bus = {
+export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'bullmq',
+  clientFields: ['name'],
   read(call, newId) {
     assertMethod('bullmqBus', call, ['add', 'addBulk']);
     const client = clientOf('bullmqBus', call);

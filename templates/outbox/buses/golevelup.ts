@@ -5,8 +5,9 @@ import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from './messa
 import type { Fields } from './snapshot.js';
 
 /** `AmqpConnection.publish` of @golevelup/nestjs-rabbitmq. The deferred call gets a Buffer, which the client sends as it is. */
-export const golevelupBus: Bus = {
+export const golevelupBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'amqp',
+  clientFields: ['configuration', 'config'],
   read(call, newId) {
     assertMethod('golevelupBus', call, ['publish']);
     const client = clientOf('golevelupBus', call);

@@ -5,8 +5,9 @@ import { assertMethod, cannotStore, clientOf, fieldsOf } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
 /** `SqsService.send` of @ssut/nestjs-sqs. The destination is the URL of the named producer's queue. */
-export const nestSqsBus: Bus = {
+export const nestSqsBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'sqs',
+  clientFields: ['producers'],
   read(call, newId) {
     assertMethod('nestSqsBus', call, ['send']);
     const [name, payload] = call.args;

@@ -15,8 +15,9 @@ import { isObject, type Fields } from './snapshot.js';
 const maxAttributes = 100;
 
 /** `publishMessage`, `publish` and `publishJSON` of a Topic of Google Cloud Pub/Sub. */
-export const pubSubBus: Bus = {
+export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'pubsub',
+  clientFields: ['name'],
   read(call, newId) {
     assertMethod('pubSubBus', call, ['publishMessage', 'publish', 'publishJSON']);
     const destination = topicOf(clientOf('pubSubBus', call));

@@ -5,8 +5,9 @@ import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage
 import { snapshot, type Fields } from './snapshot.js';
 
 /** `sendMessages` of a sender of Azure Service Bus, with one message or an array. */
-export const serviceBusBus: Bus = {
+export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'service-bus',
+  clientFields: ['entityPath'],
   read(call, newId) {
     assertMethod('serviceBusBus', call, ['sendMessages']);
     const { entityPath } = clientOf('serviceBusBus', call);

@@ -49,7 +49,7 @@ export function noteExactAssertions(findings: HandlerFindings, context: CodemodC
   return places.length === 0
     ? []
     : [
-        `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that.`,
+        `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that, unless they mock both the client and the database of a 'withOutbox'.`,
       ];
 }
 

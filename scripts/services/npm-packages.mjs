@@ -1,0 +1,19 @@
+// Packages that only one test file needs: installed once, without their scripts.
+import { createHash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { run } from './system.mjs';
+import { keptTool } from './tools.mjs';
+
+/** Returns a `require` that finds these packages, such as `sinon@22.1.0`. */
+export async function requireKept(...packages) {
+  const name = `npm-${createHash('sha256').update(packages.join()).digest('hex').slice(0, 12)}`;
+  const folder = await keptTool(name, async (cwd) => {
+    writeFileSync(path.join(cwd, 'package.json'), '{ "private": true }\n');
+    await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', ...packages], {
+      cwd,
+    });
+  });
+  return createRequire(path.join(folder, 'package.json'));
+}

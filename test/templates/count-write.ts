@@ -1,0 +1,7 @@
+import { openFrame } from '../../templates/outbox/scope.js';
+
+/** Has the running scope send its messages with their ids, which in a test it does only after a write. */
+export function countWrite(): void {
+  const frame = openFrame();
+  if (frame !== null) frame.scope.transaction.writes += 1;
+}
