@@ -29,6 +29,7 @@ export interface RelayPlan {
   /** Whether the run time has the check of the outbox, to which the relay adds its own. */
   readonly hasCheck?: boolean;
   readonly parts?: readonly RelayPart[];
+  readonly isOrdered?: boolean;
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
   /** Whether the table has the column `delivery`; missing: it may not. */
@@ -87,7 +88,10 @@ function placeRelayFile(
         content: adapt(withRouteFiles(withFileNames(readTemplate(template), style), service, routeFiles), style),
       };
     case 'relay/parts.ts':
-      return { file, content: adapt(renderParts(service, { parts, leaders }), style) };
+      return {
+        file,
+        content: adapt(renderParts(service, { parts, leaders, isOrdered: plan.isOrdered === true }), style),
+      };
     case 'relay/leader.ts':
       return { file, content: onlyLeaders(content, leaders).replaceAll('example-service', unitName(service.name)) };
     default:

@@ -11,6 +11,8 @@ export type RelayPart = (typeof relayParts)[number];
 export interface ChosenParts {
   readonly parts: readonly RelayPart[];
   readonly leaders: readonly RelayLeader[];
+  /** Whether the relay keeps the order without `OUTBOX_ORDER`. */
+  readonly isOrdered?: boolean;
 }
 
 /** The file that `relay/parts.ts` imports for a part. */
@@ -26,6 +28,7 @@ export function findParts(read: (name: string) => string | null | undefined): Ch
       part === 'module' ? read('relay/relay.module') != null : text.includes(`/relay/${stems[part]}`),
     ),
     leaders: leadersIn(text),
+    isOrdered: /defaultOrder: ['"]aggregate/.test(text),
   };
 }
 
@@ -51,6 +54,7 @@ export function renderParts(service: ServiceConfig, chosen: ChosenParts): string
   if (has('leader')) leads.unshift(`['on', ${use('leadByRow', stems.leader)}('${leadId}')]`);
   const fields: string[] = [];
   if (has('ordering')) fields.push(use('ordering', stems.ordering));
+  if (chosen.isOrdered === true) fields.push("defaultOrder: 'aggregate'");
   if (leads.length > 0) fields.push(`leaders: [\n${leads.map((lead) => `    ${lead},\n`).join('')}  ]`);
   if (has('wake-up'))
     fields.push(

@@ -298,6 +298,15 @@ function toRow(
   { type }: CapturedRoute,
   { id, payload, delivery }: CapturedMessage,
 ): OutboxRow & { readonly delivery: string } {
-  const aggregateId = toAggregateId(delivery.key === undefined || delivery.key === '' ? id : delivery.key);
-  return { id, aggregateType: type, aggregateId, type, payload, delivery: JSON.stringify(delivery) };
+  const { key, destination } = delivery;
+  // A broker orders the messages of one key within a topic or queue, whatever their types.
+  const aggregateType = key ? toAggregateId(destination.replace(/^.*[/:]/, '') || type) : type;
+  return {
+    id,
+    aggregateType,
+    aggregateId: toAggregateId(key || id),
+    type,
+    payload,
+    delivery: JSON.stringify(delivery),
+  };
 }

@@ -34,6 +34,7 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { recordFiles } from '../update/record.js';
+import { describeOrder, findOrderedKinds } from './order.js';
 import { assertParts, possibleParts } from './parts.js';
 import { chooseTransports, findPeers } from './transports.js';
 
@@ -58,6 +59,7 @@ export interface Generated {
   readonly byHand: readonly Reason[];
   /** What the user has to do for its brokers. */
   readonly steps: readonly string[];
+  readonly warnings: readonly Reason[];
   /** The record of what the service was given, with these files. */
   readonly generated: GeneratedCode;
 }
@@ -98,11 +100,15 @@ export async function generateRelay(
     (name) => readCodeFile(workspace, service, name) ?? known?.files.get(name + extensionOf(style.language)),
   );
   const leading = chooseLeaders(present.leaders, leader, packages);
+  const orderedKinds = findOrderedKinds(workspace, service, routes);
+  const isOrdered = present.isOrdered === true || (orderedKinds.length > 0 && canChooseParts(context, service, known));
+  const parts = [...present.parts, ...(wishes.with ?? []), ...(isOrdered ? ['ordering'] : [])];
   const plan = {
     style,
     transports,
     leaders: leading,
-    parts: relayParts.filter((part) => present.parts.includes(part) || wishes.with?.includes(part)),
+    parts: relayParts.filter((part) => parts.includes(part)),
+    isOrdered,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
     hasCheck: hasOutboxCheck(known?.files.keys()),
     hasDelivery: hasScope(workspace, service),
@@ -198,6 +204,7 @@ export async function generateRelay(
               message: `'${publishersFile}' has no list of publishers to add to. Add by hand, the last of it to what createPublishers answers:\n${[...lines.flatMap(({ imports }) => imports), ...lines.flatMap(({ entries }) => entries)].join('\n')}`,
             },
           ],
+    warnings: describeOrder(orderedKinds, isOrdered),
     steps: stepsFor({
       settings: settingsIn(extended ?? first),
       missing: [...new Set(needed)].filter((name) => !packages.has(name)),
@@ -215,6 +222,14 @@ export async function generateRelay(
       module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}`,
     }),
   };
+}
+
+/** The flat layout has no `relay/parts`, and one that the team has edited stays as it is. */
+function canChooseParts({ workspace }: CommandContext, service: ServiceConfig, known: GeneratedCode | null): boolean {
+  const file = codeFile(workspace, service, 'relay/parts');
+  const text = workspace.read(file);
+  const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
+  return service.runtime !== undefined && (text === null || isAsRecorded(file, written, text));
 }
 
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */

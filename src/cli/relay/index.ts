@@ -64,7 +64,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     outcome,
     service,
     passed: options.force ? reasons : [],
-    warnings: findWarnings(context, service, result),
+    warnings: [...findWarnings(context, service, result), ...(generated?.warnings ?? [])],
     steps: generated?.steps ?? [],
     hasModule: generated?.generated.files.has('relay/relay.module.ts') === true,
   });

@@ -28,6 +28,7 @@ import { recordFiles } from '../update/record.js';
 import { runConnector } from './cdc.js';
 import { withoutInbox } from './gate.js';
 import { olderCode } from './older-code.js';
+import { describeOrder, findOrderedKinds } from './order.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
 import { assertParts } from './parts.js';
@@ -55,12 +56,14 @@ export async function runSymfonyRelay(
   if (options.cdc !== undefined || options.switch !== undefined)
     return runConnector(context, options, { ...symfonyDelivery(context, options, service), open: reasons });
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
-  const outcome = open.length > 0 ? refused(open) : await write(context, options, service);
+  const orderedKinds = findOrderedKinds(context.workspace, service, [{ transport: 'messenger' }]);
+  const parts = [...(options.with ?? []), ...(orderedKinds.length > 0 ? ['ordering'] : [])];
+  const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service);
   report(context, options, {
     outcome,
     service,
     passed: options.force === undefined ? [] : reasons,
-    warnings: findWarnings(context, service, result),
+    warnings: [...findWarnings(context, service, result), ...describeOrder(orderedKinds, false)],
     steps: [
       "install PHP's pcntl extension, so that SIGTERM lets the relay finish its message",
       ...(options.with?.includes('leader') === true && !hasLock(context, service)

@@ -20,6 +20,8 @@ export interface OptionalParts {
     headsOf(rows: readonly RowInOrder[]): readonly RowInOrder[];
     publish(rows: readonly RowInOrder[], publish: Publish, limitMs: number): Promise<BatchResult>;
   };
+  /** Applies if `OUTBOX_ORDER` is not set. */
+  readonly defaultOrder?: 'none' | 'aggregate';
   /** By the value of `OUTBOX_LEADER`. */
   readonly leaders?: readonly (readonly [string, (url: string, times: LeadTimes, database: Database) => Leading])[];
   readonly listen?: (url: string, wake: () => void) => () => Promise<void>;

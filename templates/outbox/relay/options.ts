@@ -82,8 +82,8 @@ export function readRelayOptions(
       faults.push(`${name} is '${text}'; a whole number of at least ${least} is expected.`);
     return value;
   };
-  const word = <Word extends string>(name: string, words: readonly [Word, ...Word[]]): Word => {
-    const text = env[name] || words[0];
+  const word = <Word extends string>(name: string, words: readonly [Word, ...Word[]], fallback?: Word): Word => {
+    const text = env[name] || fallback || words[0];
     const known = words.find((one) => one === text);
     if (known === undefined) faults.push(`${name} is '${text}'; '${words.join("' or '")}' is expected.`);
     return known ?? words[0];
@@ -99,7 +99,7 @@ export function readRelayOptions(
     clearsSent: word('OUTBOX_CLEAR_SENT', ['off', 'on']) === 'on',
     publishTimeoutMs: number('OUTBOX_PUBLISH_TIMEOUT_MS', 5_000),
     hold: word('OUTBOX_HOLD', ['lock', 'lease']),
-    order: word('OUTBOX_ORDER', ['none', 'aggregate']),
+    order: word('OUTBOX_ORDER', ['none', 'aggregate'], parts?.defaultOrder),
     afterFailed: word('OUTBOX_AFTER_FAILED', ['block', 'skip']),
     leader,
     leaderUrl,
