@@ -15,10 +15,8 @@ const load = await requireKept(
   'ioredis@5.11.1',
   'ioredis-mock@8.13.1',
   'aws-sdk-client-mock@4.1.0',
-  '@golevelup/ts-jest@0.5.0',
 );
 const jest = new (load('jest-mock').ModuleMocker)(globalThis);
-vi.stubGlobal('jest', jest);
 
 const buses = Object.assign(
   {},
@@ -55,11 +53,7 @@ const mockers = {
   Vitest: (method, answer) => ({ [method]: vi.fn(answer) }),
   Sinon: (method, answer) => ({ [method]: load('sinon').stub().callsFake(answer) }),
   'node:test': (method, answer) => ({ [method]: mock.fn(answer) }),
-  createMock(method, answer) {
-    const client = load('@golevelup/ts-jest').createMock();
-    client[method].mockImplementation(answer);
-    return client;
-  },
+  'a proxy': (method, answer) => new Proxy({}, { get: (_, name) => jest.fn(name === method ? answer : undefined) }),
 };
 
 describe.skipIf(!postgres.available)('a mocked client', () => {

@@ -77,6 +77,7 @@ const redisMessaging = {
     'redis:createClientPool': 'redis:RedisClientType',
     'redis:createClient': 'redis:RedisClientType',
     'redis:createCluster': 'redis:RedisClientType',
+    'redis:createSentinel': 'redis:RedisClientType',
     '@redis/client:createClient': 'redis:RedisClientType',
   },
   effects: [

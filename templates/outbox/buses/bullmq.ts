@@ -1,6 +1,6 @@
 import type { Bus } from '../capture.js';
 import { readJob, type ReadJob } from './jobs.js';
-import { assertMethod, clientOf, fieldsOf, listOf } from './message.js';
+import { assertMethod, cannotStore, clientOf, fieldsOf, listOf } from './message.js';
 import { serverOf } from './redis-server.js';
 import type { Fields } from './snapshot.js';
 
@@ -11,6 +11,7 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
   read(call, newId) {
     assertMethod('bullmqBus', call, ['add', 'addBulk']);
     const client = clientOf('bullmqBus', call);
+    assertInRedis(client);
     const queue = {
       name: client['name'],
       prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
@@ -31,6 +32,15 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
     };
   },
 };
+
+/** Since version 6 a queue has a backend. That of Redis is known by its fields, because bundlers rename classes. */
+function assertInRedis({ name, backend }: Fields): void {
+  const { redisPrefix, connection } = fieldsOf(backend);
+  if (backend === undefined || redisPrefix !== undefined || '_client' in fieldsOf(connection)) return;
+  throw cannotStore(
+    `the queue '${String(name)}' is not in Redis, where the relay adds all jobs. Add this job without 'capture'`,
+  );
+}
 
 /** Returns the client that the queue was given, or else the one that it has made. Version 6 keeps that in its backend. */
 function redisOf(queue: Fields): unknown {

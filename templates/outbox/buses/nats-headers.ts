@@ -7,8 +7,11 @@ export class NatsHeaders {
   /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. `replacement` takes the place of copied ids. */
   constructor(given: unknown, id: string | null, replacement: string | null = id) {
     const isIterable = Symbol.iterator in Object(given) && typeof given === 'object';
-    const entries = isIterable ? Array.from(given as Iterable<[string, string[]]>) : [];
-    for (const [name, values] of entries) this.fields.set(name, [...values]);
+    // Nest 12 also takes a plain object.
+    const entries: [string, unknown][] = isIterable
+      ? Array.from(given as Iterable<[string, unknown]>)
+      : Object.entries(Object(given) as object);
+    for (const [name, values] of entries) this.fields.set(name, [values].flat().map(String));
     if (replacement === null) return;
     if (this.has('eventId') ? !keepsHeader(this.get('eventId')) : id !== null) this.set('eventId', replacement);
     // A stream would drop the message as a duplicate of the one that it was copied from.

@@ -43,12 +43,19 @@ function readData(data: unknown, id: string, client: unknown): ReadData {
   const record = ['RmqRecord', 'MqttRecord', 'NatsRecord'].find((name) => isInstance(data, name));
   if (record !== undefined) return readRecord(record, fieldsOf(data), id);
   const isKafkaRecord = isObject(data) && ('key' in data || 'value' in data);
-  if (isInstance(fieldsOf(client)['serializer'], 'KafkaRequestSerializer', true))
-    return readKafka(isKafkaRecord ? fieldsOf(data) : { value: data }, id);
+  const { serializer } = fieldsOf(client);
+  if (isInstance(serializer, 'KafkaRequestSerializer', true))
+    return readKafka(isKafkaRecord && takesAsRecord(serializer, fieldsOf(data)) ? fieldsOf(data) : { value: data }, id);
   if (isKafkaRecord && (client === undefined || isInstance(client, 'ClientKafka')))
     return readKeyAndValue(fieldsOf(data), id);
   const body = valueWithId(data, id);
   return { sent: body, body };
+}
+
+/** Newer versions of Nest send an object whole if it has a field that a Kafka record lacks. So the serializer is asked, with empty fields. */
+function takesAsRecord(serializer: unknown, data: Fields): boolean {
+  const empty = Object.fromEntries(Object.keys(data).map((name) => [name, null]));
+  return isNil((serializer as { serialize(value: unknown): Fields }).serialize(empty)['value']);
 }
 
 function readRecord(record: string, given: Fields, id: string): ReadData {

@@ -5,6 +5,8 @@ export function serverOf(client: unknown): Envelope['server'] {
   const { options, condition, isCluster, isOpen } = fieldsOf(client);
   const { socket, sentinels, db, database, rootNodes, sentinelRootNodes, ...rest } = fieldsOf(options);
   if (isCluster === true || rootNodes !== undefined || sentinelRootNodes !== undefined) return undefined;
+  // A cluster, pool or Sentinel client of node-redis does not show its options.
+  if (options === undefined && !('options' in fieldsOf(client))) return undefined;
   const isNodeRedis = typeof isOpen === 'boolean';
   // `select` changes the database of an open connection.
   const selected = Number(fieldsOf(condition)['select'] ?? db ?? database ?? 0);

@@ -65,7 +65,7 @@ function toStreamMessage(
   { entry, bodyAt, client }: { entry: StreamEntry; bodyAt: number; client: unknown },
 ): CapturedMessage {
   const { stream, modifiers, entryId } = entry;
-  const prefix = fieldsOf(fieldsOf(client)['options'])['keyPrefix'];
+  const prefix = keyPrefixOf(fieldsOf(client));
   const fields = entry.fields.map(([name, value], at) => [name, at === bodyAt ? null : value]);
   return toMessage(id, storeContent(entry.fields[bodyAt]?.[1] ?? null), {
     destination: stream.toString(),
@@ -73,6 +73,12 @@ function toStreamMessage(
     server: serverOf(client),
     options: { modifiers, entryId, fields },
   });
+}
+
+/** A cluster, pool or Sentinel client of node-redis shows its prefix only in `_keyPrefix`. It may be a Buffer. */
+function keyPrefixOf({ options, _keyPrefix: own }: Fields): unknown {
+  const prefix = fieldsOf(options)['keyPrefix'] ?? own;
+  return Buffer.isBuffer(prefix) ? prefix.toString() : prefix;
 }
 
 /** The body is a field that holds a JSON object, preferably one with a usual name; otherwise the last field. */

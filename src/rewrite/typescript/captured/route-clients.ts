@@ -13,6 +13,7 @@ import { calledObject, isPlainFunction } from '../trace/package-publish.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { askForConnection } from './broker-connections.js';
 import { unwrapCapture } from './event-types.js';
+import { checkQueueBackend } from './queue-backend.js';
 import { topLevel } from '../trace/top-level.js';
 
 export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
@@ -25,6 +26,7 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
   const { node } = follow(code, given);
   if (!isCall && step.bus.needsToken !== true) {
     askAboutPro(state, step);
+    checkQueueBackend(state, step, node);
     const connection = askForConnection(state, step, node);
     return connection === undefined ? {} : { connection };
   }

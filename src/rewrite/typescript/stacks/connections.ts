@@ -23,7 +23,7 @@ export const connectionMakers: readonly ConnectionMaker[] = [
   {
     transports: redis,
     module: packages('ioredis', 'redis'),
-    name: /^(?:default|Redis|Cluster|createClient|createCluster)$/,
+    name: /^(?:default|Redis|Cluster|createClient|createClientPool|createCluster|createSentinel)$/,
   },
   {
     transports: ['redis-pubsub'],
