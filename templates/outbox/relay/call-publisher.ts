@@ -1,13 +1,11 @@
 import type { CapturedRoute, FindDependency } from '../delivery.js';
+import { toCallFault } from './call-fault.js';
 import { optionsOf, valueOf } from './captured.js';
 import { BrokerFault, reasonOf, type CapturedOutboxMessage, type Publisher } from './publisher.js';
 
-const connectionFault =
-  /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|socket|timed? ?out|unavailable/i;
-
 /**
  * Repeats a captured call on the client that the route's `findClient` returns. A message counts as sent when that call has
- * resolved, or has called back. An error counts as an outage if it names the connection, and as a failed attempt otherwise.
+ * resolved, or has called back.
  */
 export class CallPublisher implements Publisher {
   private readonly find: FindDependency;
@@ -48,8 +46,7 @@ export class CallPublisher implements Publisher {
         ? untilCallback((done) => Reflect.apply(method, client, [...given, done]))
         : Reflect.apply(method, client, given));
     } catch (error) {
-      const reason = reasonOf(error);
-      throw connectionFault.test(reason) ? new BrokerFault(reason) : error;
+      throw toCallFault(error);
     }
   }
 
@@ -77,6 +74,10 @@ export class CallPublisher implements Publisher {
 
 function untilCallback(call: (done: (error: unknown) => void) => unknown): Promise<void> {
   return new Promise<void>((resolve, reject) => {
-    call((error) => (error === null || error === undefined ? resolve() : reject(new Error(reasonOf(error)))));
+    call((error) =>
+      error === null || error === undefined
+        ? resolve()
+        : reject(Object.assign(new Error(reasonOf(error)), { cause: error })),
+    );
   });
 }
