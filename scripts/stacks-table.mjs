@@ -9,6 +9,7 @@ import { capturedBuses } from '../dist/src/rewrite/typescript/stacks/buses.js';
 import { ormRewriters } from '../dist/src/rewrite/typescript/stacks/orms.js';
 import { repeatedBuses } from '../dist/src/rewrite/typescript/stacks/repeated-clients.js';
 import { hasInboxCodemod } from '../dist/src/rewrite/typescript/stacks/supported.js';
+import { triedVersions } from '../dist/src/rewrite/typescript/stacks/tried-versions.js';
 import { hasCodeFor, hasScopeFor } from '../dist/src/templates/variants.js';
 
 /** Where the id does not say enough. */
@@ -33,7 +34,15 @@ function ormRow(orm) {
   const rewrites = word(isPhp || (ormRewriters.some(({ id }) => id === orm) && hasScopeFor({ orm, database: null })));
   const migrates = orm.startsWith('mongo') || migrationTools.some(({ id }) => id === orm);
   const relay = word(isPhp || hasCodeFor({ orm }));
-  return [labels[orm] ?? orm, isPhp ? 'Symfony' : 'Node', 'yes', rewrites, rewrites, relay, migrates ? 'yes' : 'your tool'];
+  return [
+    labels[orm] ?? orm,
+    isPhp ? 'Symfony' : 'Node',
+    'yes',
+    rewrites,
+    rewrites,
+    relay,
+    migrates ? 'yes' : 'your tool',
+  ];
 }
 
 /** The relay sends a message in the way that the rewrite has stored it. */
@@ -42,7 +51,9 @@ function busRow(buses, platform, way) {
   return [buses.map((bus) => labels[bus] ?? bus).join(', '), platform, 'yes', way, inbox, way, '–'];
 }
 
-const publishes = adapters.flatMap(({ effects = [] }) => effects).filter(({ effect, transport }) => effect === 'publish' && transport !== 'in-process');
+const publishes = adapters
+  .flatMap(({ effects = [] }) => effects)
+  .filter(({ effect, transport }) => effect === 'publish' && transport !== 'in-process');
 const buses = [...new Set(publishes.map(({ bus }) => bus))].sort();
 const others = buses.filter((bus) => !capturedBuses.has(bus));
 const subscribed = new Set(adapters.flatMap(({ subscribers = [] }) => subscribers.map(({ bus }) => bus)));
@@ -50,25 +61,52 @@ const subscribed = new Set(adapters.flatMap(({ subscribers = [] }) => subscriber
 /** SNS and EventBridge have no subscribers of their own: they deliver to a queue. */
 const withoutInbox = (row) => row.with(4, '–');
 
+const untriedPackages = Object.keys(triedVersions).filter((name) => triedVersions[name].length === 0);
+const isUntried = (bus) => untriedPackages.some((name) => name.includes(bus));
+const repeated = others.filter((bus) => repeatedBuses.test(bus));
+
 const rows = [
   ['ORM or bus', 'Platform', '`scan`', '`rewrite`', '`inbox`', '`relay`', '`migration`'],
   Array(7).fill('---'),
   ...ormIds.map(ormRow),
-  ['[Other ORMs and databases](#orms-and-databases-that-scan-reads-on-node)', 'Node', 'yes', 'no', 'no', 'no', 'your tool, for SQL'],
-  ...buses.filter((bus) => capturedBuses.has(bus)).map((bus) => {
-    const row = busRow([bus], 'Node', 'yes');
-    return subscribed.has(bus) ? row : withoutInbox(row);
-  }),
+  [
+    '[Other ORMs and databases](#orms-and-databases-that-scan-reads-on-node)',
+    'Node',
+    'yes',
+    'no',
+    'no',
+    'no',
+    'your tool, for SQL',
+  ],
+  ...buses
+    .filter((bus) => capturedBuses.has(bus))
+    .map((bus) => {
+      const row = busRow([bus], 'Node', 'yes');
+      return subscribed.has(bus) ? row : withoutInbox(row);
+    }),
   busRow(['messenger'], 'Symfony', 'yes'),
   busRow([...BROKER_BUSES], 'Symfony', 'repeated call'),
-  busRow(others.filter((bus) => repeatedBuses.test(bus)), 'Node', 'repeated call'),
-  busRow(others.filter((bus) => !repeatedBuses.test(bus)), 'Node', 'your wrapper'),
+  busRow(
+    repeated.filter((bus) => !isUntried(bus)),
+    'Node',
+    'repeated call',
+  ),
+  busRow(repeated.filter(isUntried), 'Node', 'repeated call, untried'),
+  busRow(
+    others.filter((bus) => !repeatedBuses.test(bus)),
+    'Node',
+    'your wrapper',
+  ),
 ];
 
 const file = new URL('../docs/supported-stacks.md', import.meta.url);
 const table = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
 const [head, tail] = readFileSync(file, 'utf8').split(/(?<=<!-- stacks: .* -->)[^]*(?=<!-- \/stacks -->)/);
 if (tail === undefined) throw new Error('docs/supported-stacks.md lacks the comments around its table of stacks.');
-const page = `${head}\n\n${table}\n${tail}`;
+const tried = Object.entries(triedVersions).flatMap(([name, majors]) =>
+  majors.length === 0 ? [] : `${name} ${majors.join(', ')}`,
+);
+const versions = `- **Major versions that were run**: ${tried.join('; ')}.\n- **Untried** against a server: ${untriedPackages.join(', ')}.\n`;
+const page = `${head}\n\n${table}\n${versions}\n${tail}`;
 if (process.argv.includes('--print')) process.stdout.write(page);
 else writeFileSync(file, page);

@@ -238,3 +238,13 @@ describe('an edit of YAML keeps what the file says', () => {
     expect(parse(edited ?? '')).toEqual({ services: { 'App\\': { resource: 'src', exclude } } });
   });
 });
+
+it('gives the relay of a FIFO queue its ordering, and says how to turn it on', async () => {
+  const { root, run, rewrite } = project({ ...usual, '.env': 'MESSENGER_TRANSPORT_DSN=sqs://default/casts.fifo\n' });
+  await run('migration', 'outbox', '--write');
+  await rewrite('--write');
+  expect(await run('relay', '--force', 'no inbox yet', '--write')).toMatchObject({
+    warnings: [{ message: expect.stringContaining('Set OUTBOX_ORDER=aggregate') }],
+  });
+  expect(Object.keys(readTree(root))).toContainEqual(expect.stringContaining('OrderedRows.php'));
+});

@@ -37,6 +37,7 @@ import { planMigration, type MigrationPlan, type MigrationRequest } from './plan
 import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withSlots } from './route-slots.js';
+import { findUntriedVersions } from './untried-versions.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { findOtherKind } from '../../templates/runtime-kind.js';
@@ -160,6 +161,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             ...code.reasons,
             ...ownSchema(asked),
             ...kept.followUps,
+            ...(plan.code.length > 0 && plan.changes.length > 0 ? findUntriedVersions(context.workspace, service) : []),
           ],
         };
   report(context, {
