@@ -246,5 +246,5 @@ it('gives the relay of a FIFO queue its ordering, and says how to turn it on', a
   expect(await run('relay', '--force', 'no inbox yet', '--write')).toMatchObject({
     warnings: [{ message: expect.stringContaining('Set OUTBOX_ORDER=aggregate') }],
   });
-  expect(Object.keys(readTree(root))).toContainEqual(expect.stringContaining('OrderedRows.php'));
+  expect([...readTree(root).keys()]).toContainEqual(expect.stringContaining('OrderedRows.php'));
 });

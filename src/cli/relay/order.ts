@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RouteEntry } from '../../templates/routes.js';
-import { isInFolder, isOfTests } from '../../workspace/paths.js';
+import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { librariesOf } from '../../workspace/prisma.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
@@ -34,9 +34,9 @@ export function findOrderedKinds(
     (isInFolder(file, outbox) || isInFolder(file, runtime)) && !file.startsWith(`${outbox}/routes`);
   const files = [root, ...librariesOf(workspace, root)]
     .flatMap((folder) => filesIn(workspace, folder))
-    .filter(
-      (file) => /\.(?:[cm]?[jt]sx?|php|ya?ml|env(?:\.\w+)?)$/.test(file) && !isOfTests(file) && !isGenerated(file),
-    );
+    .filter((file) => /\.(?:[cm]?[jt]sx?|php|ya?ml)$/.test(file) && !isOfTests(file) && !isGenerated(file));
+  // Symfony keeps the address of a transport there.
+  files.push(...['.env', '.env.dist', '.env.prod'].map((name) => joinPath(root, name)));
   const used = orderedKinds
     .filter(({ transports }) => routes.some(({ transport }) => transports.includes(transport ?? '')))
     .filter(({ sign }) => sign === undefined || files.some((file) => sign.test(workspace.read(file) ?? '')));
