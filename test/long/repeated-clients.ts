@@ -210,11 +210,14 @@ export const trials: readonly Trial[] = [
     'nestjs-rmq:RMQService.notify',
     'rabbitmq',
     async ({ href, username: login, password, hostname: host, port }) => {
-      const client = new (load('nestjs-rmq').RMQService)({
-        exchangeName: 'amq.topic',
-        serviceName: name,
-        connections: [{ login, password, host, port: Number(port) }],
-      });
+      const client = new (load('nestjs-rmq').RMQService)(
+        {
+          exchangeName: 'amq.topic',
+          serviceName: name,
+          connections: [{ login, password, host, port: Number(port) }],
+        },
+        { getAllRMQPaths: () => [] },
+      );
       await client.onModuleInit();
       return { client, args: [name, body], receive: await bindQueue(href), close: () => client.disconnect() };
     },
