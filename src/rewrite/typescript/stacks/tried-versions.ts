@@ -18,7 +18,7 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   mongoose: ['8', '9'],
   mongodb: ['6', '7'],
 
-  amqplib: ['0'],
+  amqplib: ['0', '2'],
   'amqp-connection-manager': ['5'],
   '@golevelup/nestjs-rabbitmq': ['6'],
   '@nestjs/microservices': ['10', '11'],
@@ -28,7 +28,7 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   bullmq: ['4', '5', '6'],
   bull: ['4'],
   ioredis: ['5', '6'],
-  redis: ['5'],
+  redis: ['5', '6'],
   'graphql-redis-subscriptions': ['2'],
   nats: ['2'],
   '@nats-io/transport-node': ['3'],
