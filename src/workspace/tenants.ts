@@ -50,10 +50,11 @@ function switchesIn(file: string, text: string): readonly TenantSwitch[] {
     [...text.matchAll(kind === 'schema' ? SCHEMA_SWITCH : ROLE_SWITCH)].flatMap(({ 0: found, index }) => {
       const line = text.slice(0, index).split('\n').length;
       const code = text.split('\n')[line - 1] ?? '';
+      const value = found + (/^[^\n`]*/.exec(text.slice(index + found.length))?.[0] ?? '');
       const isProse = /^.use/i.test(found) && !/query|raw|exec|sql/i.test(code);
       const isFilePath = found.startsWith('searchPath') && !/knex|sequelize/i.test(text);
-      if (isProse || isFilePath || /^\s*(?:\/\/|\/?\*|#)/.test(code) || IS_FIXED.test(code)) return [];
-      return { kind, file, line, keepsPublic: /\bpublic\b/.test(code) };
+      if (isProse || isFilePath || /^\s*(?:\/\/|\/?\*|#)/.test(code) || IS_FIXED.test(value)) return [];
+      return { kind, file, line, keepsPublic: /\bpublic\b/.test(value) };
     }),
   );
 }

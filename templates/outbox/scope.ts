@@ -286,7 +286,7 @@ export async function commitSoFar(): Promise<void> {
 
 export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
   const rows = deferred.flatMap(rowsOf);
-  for (let at = 0; at < rows.length; at += batchSize) await insertRows(handle, rows.slice(at, at + batchSize));
+  if (rows.length > 0) await insertRows(handle, rows);
 }
 
 /** Notes on stored rows that their messages are sent, without waiting. */
@@ -328,9 +328,6 @@ export function fail(scope: Scope, error: unknown): unknown {
   scope.failure ??= { error };
   return error;
 }
-
-/** Keeps an INSERT within the databases' limits on parameters and packet size. */
-const batchSize = 200;
 
 /** A row whose send will be noted says so from the start: after a crash, the cut-over then knows that it was not sent. */
 function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {

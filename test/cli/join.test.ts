@@ -226,6 +226,7 @@ describe('a service with tenants or replicas', () => {
     ['query(`SET search_path TO "${tenant}"`)', true],
     ["query('SET search_path = ' + tenant)", true],
     [`query("SELECT set_config('search_path', $1, false)", [tenant])`, true],
+    ['open({ url: process.env.URL, options: `-c search_path=${tenant}` })', true],
     ["query('SET search_path TO shop, public')", false],
     ['query(`SET search_path TO ${process.env.SCHEMA}`)', false],
   ])('names the schema of the tables after %s: %s', async (call, isNamed) => {

@@ -82,10 +82,12 @@ describe('the migration of the outbox', () => {
         'send-notes',
         'conflicts',
         'delivery',
+        'process-wide',
         'scope-reports',
         'scope-transaction',
         'driver-types',
         'driver',
+        'mocks',
         'payload-cipher',
         'scope-metrics',
       ].map((name) => `src/outbox/${name}.ts`),
@@ -100,6 +102,7 @@ describe('the migration of the outbox', () => {
       'src/outbox/inbox-metrics.ts',
       'src/outbox/row-batches.ts',
       'src/outbox/run.ts',
+      'src/outbox/process-wide.ts',
       'src/outbox/payload-cipher.ts',
     ]);
   });
@@ -222,7 +225,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 13 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 14 } });
   });
 
   it('a second table of another name is known to the statements that both share', () => {

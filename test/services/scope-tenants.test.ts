@@ -90,6 +90,14 @@ const stacks = [
     open: wrapped,
   },
   {
+    name: 'a computed name',
+    orm: 'knex',
+    ...onPostgres,
+    set: (tenant) => `SELECT set_config('app.' || 'tenant', '${tenant}', false)`,
+    mayCommitEarly: true,
+    open: wrapped,
+  },
+  {
     name: 'a wrapper from before the join',
     orm: 'knex',
     ...onPostgres,
@@ -104,7 +112,7 @@ const stacks = [
       class Client extends load('knex/lib/dialects/postgres') {
         async acquireConnection() {
           const connection = await super.acquireConnection();
-          await (enter(sender(connection)) ?? connection.query(onPostgres.reset));
+          await (enter(sender(connection)) || connection.query(onPostgres.reset));
           return connection;
         }
       }

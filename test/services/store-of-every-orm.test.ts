@@ -345,6 +345,7 @@ async function generated(orm: string, dialect: Dialect) {
     'inbox-metrics': 'inbox-metrics.ts',
     'integration-event': 'integration-event.ts',
     'payload-cipher': 'payload-cipher.ts',
+    'process-wide': 'process-wide.ts',
     'row-batches': 'row-batches.ts',
     'aggregate-id': 'aggregate-id.ts',
     'legacy-send': 'legacy-send.ts',

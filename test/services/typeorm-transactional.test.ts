@@ -44,6 +44,7 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'integration-event.ts',
       'aggregate-id.ts',
       'payload-cipher.ts',
+      'process-wide.ts',
       'row-batches.ts',
       'legacy-send.ts',
       'send-notes.ts',

@@ -33,7 +33,6 @@ export class Lease<Real extends Connection> {
   private isReleased = false;
   /** It has changed a setting that cannot be restored, so its COMMIT has to be a real one. */
   private mustCommit = false;
-  private hasSkippedSetting = false;
   private readonly settings = new BorrowerSettings();
   private settingsAtBegin = this.settings.values;
   /** The pool's hooks have prepared the shared connection for an earlier borrower. */
@@ -89,8 +88,6 @@ export class Lease<Real extends Connection> {
       );
       if (result !== leaves) return result;
     }
-    // Without its setting, the statement could run as another tenant.
-    if (this.hasSkippedSetting && statement.changes === undefined) throw this.shared.scope.failure?.error;
     const connection = await (this.own ??= this.shared.connectApart(this.settings));
     this.nested = null;
     for (const each of this.held.splice(0)) await each(connection);
@@ -132,7 +129,8 @@ export class Lease<Real extends Connection> {
     if (kind === 'commit' || kind === 'rollBack') return this.end(kind, hasSavepoints);
     if (shared.scope.failure !== null) {
       if (kind !== 'read' || statement.changes === undefined) throw shared.scope.failure.error;
-      return this.skipSetting();
+      // A reset has to get through, and a failed transaction takes no statement.
+      await shared.rollBack();
     }
     const reason = this.reasonToLeave(statement);
     if (reason !== null) return this.leave(reason);
@@ -145,12 +143,6 @@ export class Lease<Real extends Connection> {
     // Prisma and MongoDB hand out no connections, so their borrowers have no sessions.
     if (connection.sql === undefined || pool.isInterchangeable === true) return send(connection);
     return session.run(this.settings, statement, connection.sql, () => send(connection));
-  }
-
-  /** A failed transaction takes no reset, and a pool's listener would not catch the error. The connection is closed instead. */
-  private skipSetting(): Answer {
-    this.shared.isBroken = this.hasSkippedSetting = true;
-    return new Answer('SET');
   }
 
   private hold({ kind, modes = '' }: Statement, send: Send<Real, unknown>): Answer {

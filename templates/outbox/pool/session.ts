@@ -18,6 +18,7 @@ export class Session {
   /** A borrower that may have set something that cannot be read. No other can use the connection until it has left. */
   holder: BorrowerSettings | null = null;
   isChanged = false;
+  hasUnknownSettings = false;
   /** What a borrower gets for each setting that it has not changed. */
   private readonly defaults: Values = new Map();
   /** What the connection is known to have now. */
@@ -35,7 +36,8 @@ export class Session {
       await this.switchTo(borrower, sql, names);
     // A function that is called right after the checkout is probably one that sets the tenant.
     if (changes === 'unknown' || (isBareCall === true && borrower.activeAt === null)) this.holder = borrower;
-    this.isChanged ||= changes !== undefined || this.holder !== null;
+    this.isChanged ||= changes !== undefined;
+    this.hasUnknownSettings ||= this.holder !== null;
     const result = await send();
     const changed = changes === 'all' || kind === 'rollBackTo' ? Array.from(this.defaults.keys()) : names;
     if (changed.length > 0) await this.read(sql, changed, borrower.values);

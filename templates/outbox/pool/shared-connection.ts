@@ -93,8 +93,8 @@ export class SharedConnection<Real extends Connection> {
 
   /** Never rejects. */
   async rollBack(): Promise<void> {
-    // The rollback may undo a borrower's reset, and the next user of the connection would run as that tenant.
-    this.isBroken ||= this.hasBegun && this.session.isChanged;
+    // The rollback may undo a borrower's reset. Settings that can be read are restored before the release.
+    this.isBroken ||= this.hasBegun && this.session.hasUnknownSettings;
     this.session.invalidate();
     if (this.hasBegun) await (await this.connect()).rollBack().catch(() => (this.isBroken = true));
     this.hasBegun = this.hasWrites = false;
