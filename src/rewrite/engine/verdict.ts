@@ -15,6 +15,10 @@ class Notes {
   }
 }
 
+export interface Decision extends Question {
+  readonly choices: readonly [Choice, ...Choice[]];
+}
+
 /** Collects every reason against a rewrite, and every question that it depends on. */
 export class Verdict {
   readonly reasons: Reason[] = [];
@@ -41,6 +45,14 @@ export class Verdict {
       this.notes.add(`Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`);
     } else if (!this.questions.some((question) => question.id === id)) this.questions.push({ id, text, choices });
     return (given ?? choices[0]).value;
+  }
+
+  /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
+  assume({ id, text, choices }: Decision, value: string, note: string): string {
+    if (this.answers[id] !== undefined) return this.ask(id, text, choices);
+    const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
+    this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
+    return value;
   }
 }
 
