@@ -13,6 +13,8 @@ export interface Question {
   readonly id: string;
   readonly text: string;
   readonly choices: readonly Choice[];
+  /** The choice that suits most calls of this kind, and why. */
+  readonly recommended?: { readonly value: string; readonly reason: string };
 }
 
 export interface Choice {

@@ -39,17 +39,24 @@ export class Verdict {
 
   /** Returns the answer. Without one, records the question and returns the first choice, so that planning goes on. */
   ask(id: string, text: string, choices: readonly [Choice, ...Choice[]]): string {
+    return this.decide({ id, text, choices });
+  }
+
+  /** Like `ask`, for a whole question. */
+  decide(question: Decision): string {
+    const { id, text, choices } = question;
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
       this.answered[id] = given.value;
       this.notes.add(`Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`);
-    } else if (!this.questions.some((question) => question.id === id)) this.questions.push({ id, text, choices });
+    } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
     return (given ?? choices[0]).value;
   }
 
   /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
-  assume({ id, text, choices }: Decision, value: string, note: string): string {
-    if (this.answers[id] !== undefined) return this.ask(id, text, choices);
+  assume(question: Decision, value: string, note: string): string {
+    const { id, choices } = question;
+    if (this.answers[id] !== undefined) return this.decide(question);
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
     this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
     return value;
