@@ -54,7 +54,7 @@ function readData(data: unknown, id: string, client: unknown): ReadData {
 
 /** Newer versions of Nest send an object whole if it has a field that a Kafka record lacks. So the serializer is asked, with empty fields. */
 function takesAsRecord(serializer: unknown, data: Fields): boolean {
-  const empty = Object.fromEntries(Object.keys(data).map((name) => [name, null]));
+  const empty = Object.fromEntries(Object.keys(data).map((name): [string, null] => [name, null]));
   return isNil((serializer as { serialize(value: unknown): Fields }).serialize(empty)['value']);
 }
 
