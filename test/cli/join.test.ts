@@ -272,6 +272,38 @@ export function pool(tenant: string): Pool {
     expect((await run(...rewrite)).outcome).toBe(outcome);
   });
 
+  it('refuses a memoized pool for each database', async () => {
+    const { setUp } = project(['pg'], {
+      'src/db.ts':
+        "import { memoize } from 'lodash';\nimport { Pool } from 'pg';\nexport const pool = memoize((database) => new Pool({ database }));\n",
+    });
+    expect(codesOf(await setUp())).toEqual(['several-data-sources']);
+  });
+
+  it.each(["SELECT set_config('app.tenant', $1, false)", 'SET ROLE tenant'])(
+    'rewrites through a helper that runs %s',
+    async (sql) => {
+      const { setUp, run } = project(['pg'], {
+        'src/db.ts': `${pool}export async function withTenant(id, work) {
+  const client = await pool.connect();
+  try {
+    await client.query("${sql}", [id]);
+    return await work(client);
+  } finally {
+    await client.query('RESET ALL');
+    client.release();
+  }
+}
+`,
+        'src/place.ts': handler
+          .replace('{ pool }', '{ withTenant }')
+          .replace(/pool(.query.*);/, 'withTenant(id, (client) => client$1);'),
+      });
+      await setUp();
+      expect(await run(...rewrite)).toMatchObject({ outcome: 'written' });
+    },
+  );
+
   it("joins Drizzle's router of replicas, and notices when that is missing", async () => {
     const { setUp, read, edit, run } = project(['drizzle-orm', 'pg'], {
       'src/db.ts': `import { drizzle } from 'drizzle-orm/node-postgres';

@@ -19,7 +19,10 @@ export function belowOverrides<Target extends object>(target: Target, names: rea
       base === undefined ? { original: propertyOf(target, name), pools: null } : split(base, name);
     Object.defineProperty(access, name, {
       get: () => (original as Method).bind(target),
-      set: (method: Method) => void (pools?.set(target, method) ?? Reflect.set(target, name, method)),
+      set(method: Method) {
+        if (pools === null) Reflect.set(target, name, method);
+        else pools.set(target, method);
+      },
     });
   }
   return access as Target;

@@ -1,7 +1,7 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { bindToScope, outside } from '../scope.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
-import { isAnswer, isJoinable, joined } from './pool.js';
+import { ignore, isAnswer, isJoinable, joined } from './pool.js';
 import { bindCallback, overlay, SqlPool, type Client, type Route } from './sql-pool.js';
 import { classify } from './statements.js';
 
@@ -97,7 +97,7 @@ export function joinDriverPool(given: unknown): void {
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });
-  methods.connect = (callback) => {
+  methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
     // The pool calls back in the context of whoever has released a connection.
@@ -105,7 +105,7 @@ export function joinDriverPool(given: unknown): void {
     if (borrowed === null) return connect(bindToScope(onReal));
     borrowed.then(
       (standIn) => process.nextTick(callback, undefined, standIn, (error?: unknown) => standIn.release?.(error)),
-      (error: unknown) => process.nextTick(callback, error, undefined, () => undefined),
+      (error: unknown) => process.nextTick(callback, error, undefined, ignore),
     );
     return undefined;
   };

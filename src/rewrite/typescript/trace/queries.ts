@@ -3,6 +3,7 @@ import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
+import { findCodeFile } from '../../../templates/language.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { oncePerView, type Code } from './code.js';
@@ -101,6 +102,7 @@ const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
 /** A joined pool restores a local setting, and the lock of a transaction lasts until the scope's commit. */
 const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
+const SESSION_SETTING = /\bSET\s(?!.*\b(?:TRANSACTION|CONSTRAINTS|autocommit|GLOBAL)\b)|\bset_config\s*\(\s*'[\w.]+'/gi;
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
 
 /** Returns what a chain does with the database, or null if it only builds something. Refuses what cannot take part. */
@@ -224,8 +226,19 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
   const [statement] = argumentsOf(node);
   const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
   const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
-  return texts.some((text) => NOT_IN_TRANSACTION.test(code.isJoined ? text.replace(RESTORED, '') : text));
+  const unsupported = texts
+    .map((text) => (code.isJoined ? text.replace(RESTORED, '') : text))
+    .filter((text) => NOT_IN_TRANSACTION.test(text));
+  return unsupported.some(
+    (text) => !followsSessions(code) || NOT_IN_TRANSACTION.test(text.replace(SESSION_SETTING, '')),
+  );
 });
+
+/** True if the run time gives each borrower of a connection its own settings. Prisma hands out no connections. */
+function followsSessions({ isJoined, context: { workspace, service } }: Code): boolean {
+  const has = (name: string): boolean => findCodeFile(workspace, service, name) !== null;
+  return isJoined && service.orm !== 'prisma' && (has('pool/session') || !has('pool/lease'));
+}
 
 /** PostgreSQL holds such a lock until the scope's commit. MySQL would commit before it. */
 const locksTable = oncePerView((code: Code, { node }: Link): boolean => {

@@ -22,8 +22,23 @@ export const findTenantDatabases = oncePerService((code: Code, _: null): string 
 
 function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
   return (
-    ts.isCallOrNewExpression(maker) && variesInAddress(maker) && [maker, at].some((node) => isKeptByKey(code, node))
+    ts.isCallOrNewExpression(maker) &&
+    variesInAddress(maker) &&
+    [maker, at].some((node) => isKeptByKey(code, node) || isMadeOnDemand(node))
   );
+}
+
+/** True if the function around a pool is memoized by its arguments, or is a factory that Nest runs for each request. */
+function isMadeOnDemand(pool: ts.Node): boolean {
+  const fn = enclosingFunction(pool);
+  if (fn === null || fn.parameters.length === 0) return false;
+  const name = ts.getNameOfDeclaration(fn)?.getText();
+  const memoizes = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    /memo|^mem$|cache/i.test(node.expression.getText()) &&
+    node.arguments.some((each) => each === fn || each.getText() === name);
+  const provider = name === 'useFactory' ? ts.findAncestor(fn, ts.isObjectLiteralExpression) : undefined;
+  return /\bREQUEST\b/.test(provider?.getText() ?? '') || findIn(fn.getSourceFile(), memoizes) !== undefined;
 }
 
 function variesInAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
