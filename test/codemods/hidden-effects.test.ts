@@ -58,7 +58,7 @@ async function touchIf(id) {
   await db('books').where({ id }).first();
   await redis.del(id);
 }`;
-  const [together, apart] = ['redis.del=after,inside', 'redis.get=inside redis.del=inside'];
+  const [together, apart] = ['', 'redis.del=inside'];
   const cases: Cases = {
     direct: ['if (await redis.get(id)) await redis.del(id);', together],
     variable: [
@@ -81,7 +81,7 @@ async function touchIf(id) {
       together,
     ],
     helper: ['await touch(id);', together],
-    inMemory: ['if (memory.has(id)) memory.del(id);', 'memory.del=after,inside'],
+    inMemory: ['if (memory.has(id)) memory.del(id);', together],
     aroundQuery: [
       "const hit = await redis.get(id);\n  await db('books').first();\n  if (hit) await redis.del(id);",
       apart,
@@ -90,7 +90,7 @@ async function touchIf(id) {
     changesOuter: ['if (await redis.get(id)) {\n    await redis.del(id);\n    flag.push(id);\n  }', apart],
     payment: [
       'const paid = await stripe.charges.create({});\n  if (paid.ok) await redis.del(id);',
-      `stripe.charges.create=inside ${together}`,
+      'stripe.charges.create=inside',
     ],
   };
   const packages = ['bullmq', 'ioredis', 'node-cache', 'stripe'];
@@ -115,7 +115,7 @@ const sequelize = `const { Sequelize } = require('sequelize');
 const db = new Sequelize('postgres://127.0.0.1/library');
 const loans = db.define('loan', {});`;
 
-it('asks about a request in a callback of a helper', async () => {
+it('defers a request in a callback of a helper, or asks about it', async () => {
   const helpers = {
     rows: 'const hooks = await loan.getHooks(); hooks.forEach(async (hook) => { await axios.post(hook.url); });',
     mapped: 'const hooks = await loan.getHooks(); await Promise.all(hooks.map((hook) => axios.post(hook.url)));',
@@ -130,14 +130,17 @@ it('asks about a request in a callback of a helper', async () => {
       `const loan = await loans.findByPk(id); await loan.update({ a: 1 }); await ${name}Hooks(loan, other); ${add}`,
     ]),
   );
-  const { obstacles } = await service(
+  const { obstacles, rewrite } = await service(
     [sequelize, "const axios = require('axios');\nconst logged = (work) => work.catch(console.error);", ...head].join(
       '\n',
     ),
     bodies,
     ['sequelize', 'pg', 'axios'],
   );
-  expect(await obstacles()).toEqual(Object.fromEntries(Object.keys(helpers).map((name) => [name, 'external'])));
+  expect(await obstacles()).toEqual(
+    Object.fromEntries(Object.keys(helpers).map((name) => [name, name === 'rows' ? '' : 'external'])),
+  );
+  expect((await rewrite('rows')).patch).toMatch(/afterCommit\([^;]*hooks.forEach/);
 });
 
 it('retries the writes of a model, and not those of an instance, whatever their names', async () => {

@@ -367,7 +367,15 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
   for (const [name, [, verdict]] of Object.entries(expected)) {
     const { reasons, questions = [] } = findings.find(({ handler }) => handler.name === name).rewrite;
     const found = reasons.length > 0 ? reasons.map(({ code }) => code) : questions.map(({ id }) => id.split(':')[0]);
-    if (verdict === null) expect.soft(found, name).toEqual([]);
+    // What keeps the legacy behaviour is a default. Without a join, a scope cannot keep its work after a throw.
+    const note = {
+      failure: /stays caught/,
+      background: /Nothing waits/,
+      ...(isJoined && { throw: /can follow a write/ }),
+    }[verdict];
+    if (note !== undefined && found.length === 0)
+      expect.soft(JSON.stringify(await run('rewrite', name, '--to', 'dual-publish')), name).toMatch(note);
+    else if (verdict === null) expect.soft(found, name).toEqual([]);
     else expect.soft(found, name).toContain(verdict);
   }
 });
@@ -426,7 +434,7 @@ test.each([
   ['queries', 'await Audit.create({});', [], false],
   ['catches the error of a query', 'await Audit.create({}).catch(() => {});', [], true],
   ['calls out', "await fetch('https://cache.example');", ['hook'], false],
-  ['publishes', "await queue.add('saved', {});", ['hook-publish'], false],
+  ['publishes', "await queue.add('saved', {});", [], false],
   ['publishes what has changed', "await queue.add('saved', this.changed());", ['hook'], false],
 ])('on a joined pool, a hook that %s', async (_, body, verdicts, hasSavepoints) => {
   const cwd = temporaryProject({
@@ -447,6 +455,7 @@ exports.place = async function place(order) {\nawait Order.create(order);\nawait
     verdicts,
   );
   expect(patch.includes('savepoints: true')).toBe(hasSavepoints);
+  expect(patch.includes('afterCommit(')).toBe(verdicts.length === 0 && body.includes('queue.add'));
 });
 
 test('a call is not deferred if it may change what the span uses, or if its variables change', async () => {

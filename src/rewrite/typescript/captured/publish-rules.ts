@@ -4,7 +4,7 @@ import { ts } from '../../../core/typescript.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isLeftAlone } from '../rules/failure-rules.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
-import { modeOf } from '../rules/effect-rules.js';
+import { modeOf } from '../rules/deferral.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import type { SendMode } from '../rules/plan-state.js';
 import { writeSendBlock, type SendBlock } from './send-block.js';

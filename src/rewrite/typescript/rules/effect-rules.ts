@@ -1,24 +1,28 @@
-import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
-import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../editing/scope.js';
+import { enclosingFunction, isAsync, isInside, statementOf } from '../../../editing/ast.js';
+import type { Decision } from '../../engine/verdict.js';
+import { mainEffectOf } from '../trace/outside-effects.js';
 import { backgroundCalls } from '../trace/background.js';
 import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
 import { checkExpectations, checkPolling, findPublishBefore } from './after-publish.js';
+import { findDefaultPlace, seesOtherValues } from './default-places.js';
+import { defer, findLaterWrite, isDeferrable, modeOf, readsChangingVariable, sharesState } from './deferral.js';
+import {
+  AFTER,
+  afterChoice,
+  afterWriteChoice,
+  COMMIT_BEFORE,
+  describeEffect,
+  insideChoice,
+  PLACES,
+  recommend,
+} from './external-choices.js';
 import { checkEvictions } from './evictions.js';
 import { findGuards, type GuardedBlock } from './guarded-calls.js';
-import { usesCache } from '../trace/lookups.js';
-import {
-  callQuestionId,
-  canCommitSoFar,
-  followsWrite,
-  handlerQuestionId,
-  type PlanState,
-  type SendMode,
-} from './plan-state.js';
+import { callQuestionId, canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
 import { findSharedChanges, markMessage, releaseMessage } from './shared-state.js';
 import {
@@ -37,75 +41,6 @@ import {
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
-
-export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
-  return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
-}
-
-/** A retry passes the last error on. */
-function isRetry(node: ts.Node): boolean {
-  return (
-    ts.isCallExpression(node) &&
-    node.arguments.some(isFunctionNode) &&
-    !/^(?:then|catch|allSettled|emitAsync|fromPromise)$/.test(methodOf(node))
-  );
-}
-
-const AFTER = {
-  value: 'after',
-  text: 'It runs after the commit, in order with the legacy sends. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
-};
-const INSIDE = {
-  value: 'inside',
-  text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call (a second payment or mail), or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible.',
-};
-
-const COMMIT_BEFORE = {
-  value: 'commit-before',
-  text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
-};
-
-function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
-  const last = code.isJoined
-    ? 'If it takes more than a minute, the scope commits early.'
-    : 'If it queries the database, enough calls at once wait for ever for a second connection.';
-  const caught = losesEvent
-    ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
-    : '';
-  const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
-  const cache = usesCache(code, step)
-    ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
-    : '';
-  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${last}` };
-}
-
-/** The source does not show whether a call fills in an object that it is given. */
-function afterChoice({ node, frame }: ExternalStep): Choice {
-  const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
-  const shared = identifiersIn(frame.fn).find(
-    ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
-  );
-  return shared === undefined
-    ? AFTER
-    : {
-        ...AFTER,
-        text: `${AFTER.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
-      };
-}
-
-function findLaterWrite(steps: readonly Step[], step: Step): Step | undefined {
-  return indexOf(steps)
-    .writes.after(step)
-    .find((each) => !cannotFollow(step, each));
-}
-
-/** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
-function afterWriteChoice(call: ExternalStep, { node }: Step): Choice {
-  return {
-    ...AFTER,
-    text: `${afterChoice(call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
-  };
-}
 
 /** A loader runs a whole batch in the context of its first caller. */
 function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
@@ -140,11 +75,22 @@ function placeBackgroundWork(
       `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,
     );
   const text = `${AFTER.text} Its arguments are computed then, too, and an error in them is only logged. What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
-  verdict.ask(
-    callQuestionId(state, 'background', step.node, [AFTER]),
-    `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it.${describeBlock(block)} May it start after the commit?`,
-    [{ ...AFTER, text }],
-  );
+  const question: Decision = {
+    id: callQuestionId(state, 'background', step.node, [AFTER]),
+    text: `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it.${describeBlock(block)} May it start after the commit?`,
+    choices: [{ ...AFTER, text }],
+  };
+  const note = `Nothing waits for ${describe(step.node)}, so it starts after the commit. What it writes and publishes is no safer than before.`;
+  // A later wait of unknown kind may be for this work, as for an event that it emits.
+  const mayBeAwaited = indexOf(state.steps)
+    .externals.after(step)
+    .some(
+      (each) =>
+        mainEffectOf(state.code, each) === 'unknown' &&
+        (!flowOf(each, true).isUnawaited || each.frame.kind === 'executor'),
+    );
+  if (mayBeAwaited || seesOtherValues(state, step)) verdict.decide(question);
+  else verdict.assume(question, 'after', note);
   if (block === undefined) state.edits.defer(step.node, 'unawaited');
   else state.edits.deferBlock?.(block.statements, modeOf(flowOfBlock(block)));
 }
@@ -178,7 +124,9 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   checkPolling(state);
   checkExpectations(state);
   const guards = findGuards(state, deferred);
+  const placed = new Set<Step>();
   for (const step of indexOf(steps).externals.all) {
+    if (placed.has(step) || runsOnlyInTests(step)) continue;
     if (step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step, deferred.has(step));
     const block = guards.blocks.get(step);
     const lookups = guards.lookups.get(step) ?? [];
@@ -256,21 +204,38 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       step.role === 'answer'
         ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
         : ' The message before it is sent only at the commit.';
-    const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
+    const what =
+      step.role === 'answer' ? 'answers the caller or the broker' : describeEffect(state, block?.calls ?? [step]);
     const text = `${describe(step.node)} runs after a write and ${what}.${describeBlock(block)}${published !== undefined ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
-    const answer = verdict.ask(callQuestionId(state, 'external', step.node, [first, ...rest]), text, [first, ...rest]);
-    if (answer === 'after' && block !== undefined)
-      state.edits.deferBlock?.(block.statements, modeOf(flowOfBlock(block)));
+    const choices = [first, ...rest] as const;
+    const id = callQuestionId(state, 'external', step.node, choices);
+    const canMove = ({ calls, statements, frame }: GuardedBlock): boolean =>
+      calls.every(
+        (call) =>
+          call.role === 'other' &&
+          !placed.has(call) &&
+          !deferred.has(call) &&
+          !marks.has(call) &&
+          verdict.answerTo(callQuestionId(state, 'external', call.node, choices)) === undefined &&
+          (guards.lookups.get(call) ?? []).every((read) => statements.some((node) => isUnder(read, { frame, node }))),
+      );
+    const isOpen = verdict.answerTo(id) === undefined && mark === undefined && !mustDefer;
+    const usual = isOpen ? findDefaultPlace(state, step, { canStay, canDeferAlone, guarded: block, canMove }) : null;
+    const question = {
+      id,
+      text,
+      choices,
+      ...recommend(state, block?.calls ?? [step], choices, dependent !== undefined),
+    };
+    const answer = usual === null ? verdict.decide(question) : verdict.assume(question, usual.value, usual.note);
+    const moved = usual?.block ?? block;
+    for (const call of moved?.calls ?? [step]) placed.add(call);
+    if (answer === 'after' && moved !== undefined)
+      state.edits.deferBlock?.(moved.statements, modeOf(flowOfBlock(moved)));
     else if (answer === 'after') defer(state, step, flow);
     if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
   }
 }
-
-const PLACES: Readonly<Record<string, string>> = {
-  after: 'after the commit',
-  inside: 'inside the transaction',
-  'commit-before': 'after a commit of the writes before it',
-};
 
 /** Returns the handler's statement before which the scope can commit, so that a call runs in no transaction. */
 function findBoundary(
@@ -365,6 +330,14 @@ function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMa
   return found;
 }
 
+function runsOnlyInTests(step: Step): boolean {
+  const isTestBranch = (node: ts.Node): boolean =>
+    ts.isIfStatement(node.parent) &&
+    node.parent.thenStatement === node &&
+    /^[\w.]*\bNODE_ENV ===? ['"]test['"]$/.test(node.parent.expression.getText());
+  return levelsOf(step).some((level) => ancestorsOf(level).some(isTestBranch));
+}
+
 /** What a `catch` does is a response to a failure, and stays where it is. */
 function isInCatch(step: Step): boolean {
   return (
@@ -377,79 +350,9 @@ function isInCatch(step: Step): boolean {
   );
 }
 
-/** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
-function isDeferrable({ node, role, frame }: ExternalStep): boolean {
-  const use = useOf(node);
-  const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  const isAnswer =
-    statement === 'returned' &&
-    (/^(?:(?:res|response|reply)\.|resolve\()/.test(node.getText()) ||
-      (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
-  const pauses = (each: ts.Node): boolean =>
-    ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
-  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, pauses) === undefined;
-  // The commit would wait for the promise that the call settles.
-  const settles = levelsOf({ frame, node }).some(
-    (level) =>
-      level.frame.kind === 'executor' &&
-      referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
-  );
-  return isPlain && !settles && (statement === 'discarded' || isAnswer);
-}
-
-function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
-  return identifiersIn(node).flatMap((name) => {
-    const declaration = findVariable(name, name.text);
-    return declaration !== null && enclosingFunction(declaration) !== null ? [{ name, declaration }] : [];
-  });
-}
-
-/** Whether a call reads a variable that may have changed by the commit. */
-function readsChangingVariable({ node, frame }: ExternalStep): boolean {
-  const assigned = assignedNames(frame.fn);
-  const isPerRound = (declaration: ts.Node): boolean =>
-    ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
-  return localsIn(node).some(
-    ({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration) && !isInside(declaration, node),
-  );
-}
-
-/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
-function sharesState({ span }: PlanState, step: ExternalStep): boolean {
-  if (readsChangingVariable(step)) return true;
-  const { node, frame } = step;
-  const names = localsIn(node);
-  const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
-  const region = frame.parent === null ? span.statements : [frame.fn];
-  // In a loop, what stands before the call also runs after it.
-  const loop = ancestorsOf({ frame, node }).findLast((each) => ts.isIterationStatement(each, false));
-  const isPerLoop = names.some(({ name, declaration }) => name.text === receiver && isInside(declaration, loop));
-  const isLater = (name: ts.Node): boolean =>
-    name.pos >= node.end || (!isPerLoop && isInside(name, loop) && !isInside(name, node));
-  return region.flatMap(identifiersIn).some((name) => name.text === receiver && isLater(name));
-}
-
 /** `producer.connect()` before `producer.send(…)`: the client exists either way. */
 function isOnClient(steps: readonly Step[], { node }: ExternalStep): boolean {
   const callee = ts.isCallExpression(node) ? node.expression : node;
   const receiver = ts.isPropertyAccessExpression(callee) ? callee.expression.getText() : null;
   return steps.some((step) => isPublish(step) && step.client.getText() === receiver);
-}
-
-function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
-  const use = useOf(step.node);
-  const node = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
-  const { queries, publishes } = indexOf(steps);
-  const isPart = (each: Step): boolean => each.frame === step.frame && isInside(each.node, node);
-  if (queries.all.some(isPart) || publishes.all.some(isPart))
-    return verdict.refuse(
-      'external-await',
-      `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
-    );
-  // The callback holds the whole expression, with its own `catch`.
-  const mode = modeOf({
-    ...flow,
-    swallowers: flow.swallowers.filter((each) => !use.swallowers.includes(each.node as ts.CallExpression)),
-  });
-  edits.defer(node, mode);
 }

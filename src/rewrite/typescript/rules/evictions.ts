@@ -1,52 +1,97 @@
-import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAssignment, isInside, isStatementList } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import type { Decision } from '../../engine/verdict.js';
+import { clearedBy, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calledBy } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
-import { describe, isWrite, levelsOf } from '../trace/trace.js';
+import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
+import { seesOtherValues } from './default-places.js';
+import { readsChangingVariable } from './deferral.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { assignmentsOf, outlineOf } from '../../../editing/outline.js';
 
-const callsBelow = outlineOf(ts.isCallExpression);
+const actionsBelow = outlineOf(
+  (node) => ts.isCallExpression(node) || ts.isDeleteExpression(node) || isAssignment(node),
+);
 
-/** A cache in memory that is cleared after a write is now cleared before the commit, when others still read the old row. */
+/** A cache in memory that is cleared after a write must not be cleared before the commit, when others still read the old row. */
 export function checkEvictions(state: PlanState): void {
-  const { code, steps, verdict } = state;
   checkRemembered(state);
+  for (const [eviction, calls] of findEvictions(state)) {
+    const fillers = findFillers(state.code, eviction);
+    if (fillers.length === 0 && !looksLikeCache(eviction)) continue;
+    const question: Decision = {
+      id: handlerQuestionId(state, 'cache', eviction),
+      text: `${describe(eviction)} drops an entry from memory after a write. May it do so before the commit?`,
+      choices: [
+        {
+          value: 'before-commit',
+          text: 'A request that comes between the two reads the old row. If it puts that back, the entry stays stale until it is dropped again.',
+        },
+      ],
+    };
+    const isReadInSpan = state.steps.flatMap(levelsOf).some(({ frame }) => fillers.includes(frame.fn));
+    const statement = fillers.length === 0 || isReadInSpan ? null : findMovable(state, eviction, calls);
+    const note = `${describe(eviction)} clears a cache in memory, so it runs after the commit.`;
+    if (statement === null) state.verdict.decide(question);
+    else if (state.verdict.assume(question, 'after', note) === 'after')
+      state.edits.deferBlock?.([statement], 'awaited');
+  }
+}
+
+/** Returns what clears shared state after the first write, each with the calls that lead to it. */
+function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonly ts.Node[]> {
   const write = steps.find(isWrite);
   const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
-  const found: ts.Node[] = [];
-  const visitCall = (node: ts.CallExpression): void => {
-    const functions = calledBy(code, node);
-    if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
-    for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
-  };
-  const search = (root: ts.Node, from: number): void => {
-    for (const node of callsBelow(root)) {
-      if (ts.isCallExpression(node) && node.pos >= from && !seen.has(node)) {
+  const found = new Map<ts.Node, readonly ts.Node[]>();
+  const search = (root: ts.Node, from: number, calls: readonly ts.Node[]): void => {
+    for (const node of actionsBelow(root)) {
+      if (node.pos >= from && !seen.has(node)) {
         if (code.generatedName(node) === 'afterCommit') continue;
-        visitCall(node);
+        const functions = calledBy(code, node);
+        if (
+          functions.length === 0 &&
+          clearedBy(node) !== null &&
+          !(ts.isCallExpression(node) && findChain(code, node) !== null)
+        )
+          found.set(node, calls);
+        for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0, [...calls, node]);
       }
-      search(node, from);
+      search(node, from, calls);
     }
   };
   const levels = write === undefined ? [] : levelsOf(write);
   // Inside a transaction of the code's own, it comes before the commit already.
   for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
-    for (const root of frame.statements ?? [frame.fn]) search(root, node.end);
-  const eviction = found.find(isReadElsewhere);
-  if (eviction === undefined) return;
-  verdict.ask(
-    handlerQuestionId(state, 'cache', eviction),
-    `${describe(eviction)} drops an entry from memory after a write. May it do so before the commit?`,
-    [
-      {
-        value: 'before-commit',
-        text: 'A request that comes between the two reads the old row. If it puts that back, the entry stays stale until it is dropped again.',
-      },
-    ],
+    for (const root of frame.statements ?? [frame.fn]) search(root, node.end, []);
+  return found;
+}
+
+/** Returns the statement that clears a cache, with its `if`, unless other code on the way looks at that cache too. */
+function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Node[]): ts.Statement | null {
+  const { parent } = eviction;
+  const [fn, holder] = [enclosingFunction(eviction), clearedBy(eviction)];
+  if (fn === null || !ts.isExpressionStatement(parent) || state.edits.deferBlock === undefined) return null;
+  const outer =
+    ts.isBlock(parent.parent) && parent.parent.statements.length === 1 ? parent.parent.parent : parent.parent;
+  const statement = ts.isIfStatement(outer) && outer.elseStatement === undefined ? outer : parent;
+  const mentions = (node: ts.Node): boolean => node.getText() === holder && !isInside(node, statement);
+  const looks = (node: ts.Node): boolean =>
+    mentions(node) ||
+    (!calls.includes(node) && calledBy(state.code, node).some((each) => findIn(each, mentions) !== undefined));
+  const isOtherWork = (node: ts.Node): boolean =>
+    ts.isAwaitExpression(node) ||
+    ts.findAncestor(node, ts.isCatchClause) !== undefined ||
+    state.steps.some((step) => step.node === node);
+  const place: Level = { frame: { parent: null, site: null, kind: 'root', fn }, node: statement };
+  const isSeenElsewhere = [eviction, ...calls].some(
+    (each) => findIn(enclosingFunction(each) ?? each, looks) !== undefined,
   );
+  const isPlain = isStatementList(statement.parent) && findIn(statement, isOtherWork) === undefined;
+  return isPlain && !isSeenElsewhere && !seesOtherValues(state, place) && !readsChangingVariable(place)
+    ? statement
+    : null;
 }
 
 /** In `if (!ids[name]) ids[name] = await insert(name)`, the entry outlasts a rollback of its row. */
@@ -84,17 +129,3 @@ function checkRemembered(state: PlanState): void {
     [{ value: 'before-commit', text }],
   );
 }
-
-/** `this.known.delete(id)`, or the same on a variable of the module. */
-const dropsSharedEntry = oncePerObject((call: ts.CallExpression): boolean => {
-  const name = /^([\w$]+)[\w$#.?]*\.(?:delete|clear)$/.exec(call.expression.getText())?.[1];
-  const variable = name === undefined ? null : findVariable(call, name);
-  return name === 'this' || (variable !== null && enclosingFunction(variable) === null);
-});
-
-/** A cache is looked up by its keys. */
-const isReadElsewhere = oncePerObject((call: ts.Node): boolean => {
-  const lookup = call.getText().replace(/\.(?:delete|clear)\([^]*/, '.get');
-  const isLookup = (node: ts.Node): boolean => ts.isCallExpression(node) && node.expression.getText() === lookup;
-  return findIn(call.getSourceFile(), isLookup) !== undefined;
-});

@@ -1,7 +1,8 @@
 /** Whether an error of a handler's work rolls its writes back, or the scope keeps them as the legacy code does. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAsync } from '../../../editing/ast.js';
+import { findIn, isAsync, isInside } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import { cannotFollow } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
 import {
@@ -12,10 +13,11 @@ import {
   isPublish,
   isWrite,
   levelsOf,
+  sharesLoop,
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
-import { isRejection } from '../trace/uses.js';
+import { isRejection, useOf } from '../trace/uses.js';
 import { canCommitSoFar, followsWrite, handlerQuestionId, publishesAfter, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
 import { indexOf } from '../trace/step-index.js';
@@ -52,7 +54,7 @@ export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
   return !canCommitSoFar(state) || uses.every((each) => !followsWrite(state, each));
 }
 
-/** Returns whether the scope keeps its work after an error. Asks before a deliberate `throw` may undo a write that survives it today. */
+/** Returns whether the scope keeps its work after an error. A write that survives a deliberate `throw` today is kept by default. */
 export function checkThrows(state: PlanState): boolean {
   const { steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
@@ -74,7 +76,12 @@ export function checkThrows(state: PlanState): boolean {
       ? 'May it roll that write back?'
       : `A rollback would also undo ${describe(record.node)}. May the write stay without its event?`;
   const text = `${describe(throwing.node)} can run after a write, which stays committed today. ${question}`;
-  return verdict.ask(handlerQuestionId(state, 'throw'), text, [first, ...rest]) === 'keep';
+  const decision = { id: handlerQuestionId(state, 'throw'), text, choices: [first, ...rest] } as const;
+  if (!canKeep) return verdict.decide(decision) === 'keep';
+  const again = state.kind === 'subscriber' ? ' A redelivery repeats it.' : '';
+  const stricter = record === undefined ? " 'roll-back' is the stricter choice." : '';
+  const note = `${describe(throwing.node)} can follow a write. As today, that write then stays without its event ('keep: true').${again}${stricter}`;
+  return verdict.assume(decision, 'keep', note) === 'keep';
 }
 
 /** Whether a step responds to a failure that may then be thrown on. */
@@ -106,5 +113,30 @@ function undoesWrite(state: PlanState, step: Step): boolean {
     if (frame.kind !== 'call' || frame.site === null || queries.runsIn(frame)) return false;
     return publishes.runsIn(frame) || (!isAsync(frame.fn) && CONVERSION.test(frame.fn.name?.getText() ?? ''));
   });
-  return !isHarmless && followsWrite(state, step, (write) => !isUndoneWith(state, write, step));
+  return (
+    !isHarmless && followsWrite(state, step, (write) => !isUndoneWith(state, write, step) && !changedNoRow(write, step))
+  );
+}
+
+const COUNT = String.raw`(?:rowCount|affected(?:Rows)?|count|(?:matched|modified|deleted)Count|num(?:Updated|Deleted)Rows)`;
+
+/** True if a `throw` runs only where a write has reported that it changed no row. */
+function changedNoRow(write: Step, step: Step): boolean {
+  const { parent } = step.node;
+  const guard = ts.isBlock(parent) ? parent.parent : parent;
+  const result = useOf(write.node).node.parent;
+  if (write.frame !== step.frame || sharesLoop(write, step) || !ts.isVariableDeclaration(result)) return false;
+  if (!ts.isIfStatement(guard) || !isInside(step.node, guard.thenStatement)) return false;
+  const [, negated, compared = negated ?? ''] =
+    /^(?:!([\w.?]+)|([\w.?]+) (?:===? 0n?|< 1))$/.exec(guard.expression.getText()) ?? [];
+  const [name = '', ...path] = compared.split(/\??\./);
+  const query = write.node.getText();
+  // An upsert or a query with several writes can change rows that it does not count.
+  if (!isInside(findVariable(guard, name) ?? guard, result) || /upsert|\bwith\b/i.test(query)) return false;
+  if (!/update|delete|patch|destroy|\.del\(|crement\(/i.test(query)) return false;
+  const isWhole =
+    ts.isIdentifier(result.name) || (ts.isArrayBindingPattern(result.name) && result.name.elements.length === 1);
+  if (new RegExp(`^${COUNT}$`).test(path.join('.') || name))
+    return !/returning|\.update\(\{\s*where|AndUpdate/i.test(query) || /rowCount|affected/.test(compared);
+  return isWhole && path.length === 0;
 }

@@ -7,11 +7,14 @@ import { callsIn, enclosingFunction, findIn, isInside, isStatementList, statemen
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { findExits, targetOf } from '../trace/exits.js';
 import { isLogging, isTelemetry } from '../trace/external-calls.js';
+import { isForEach } from '../trace/flow.js';
+import { onlyLogs } from './deferral.js';
 import { findLookups } from '../trace/lookups.js';
 import { indexOf } from '../trace/step-index.js';
 import {
   isInFailurePath,
   isUnder,
+  levelsOf,
   nodeIn,
   sharesLoop,
   type ExternalStep,
@@ -81,6 +84,24 @@ function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lo
   return block === null || sharesVariables(block) ? null : block;
 }
 
+/** Returns the block around a place that holds a call, if it holds nothing but external calls. */
+export function findBlockAround(
+  { steps }: PlanState,
+  subject: ExternalStep,
+  { frame, node }: Level,
+): GuardedBlock | null {
+  const statements = growBlock(frame, [node]);
+  if (statements === null || isInFailurePath({ frame, node: statements[0] })) return null;
+  const inner = steps.filter(
+    (step) => step.kind !== 'await' && statements.some((each) => isUnder(step, { frame, node: each })),
+  );
+  const calls = inner.filter((step) => step.kind === 'external');
+  const block = { frame, statements, subject, calls };
+  // The commit would wait for a promise that the block settles.
+  const maySettle = levelsOf({ frame, node }).some((level) => level.frame.kind === 'executor');
+  return calls.length < inner.length || maySettle || sharesVariables(block) ? null : block;
+}
+
 /** Returns the fewest statements around some nodes that also hold all uses of their variables, and all that their exits skip. */
 function growBlock(frame: Frame, nodes: readonly ts.Node[]): Statements | null {
   const list = ts.findAncestor(
@@ -120,6 +141,7 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
   const mutates = (call: ts.CallExpression): boolean =>
     useOf(call).kind === 'discarded' &&
     !isLogging(call) &&
+    !(isForEach(call) && call.arguments.every(onlyLogs)) &&
     !isTelemetry(call) &&
     !calls.some((each) => isInside(each.node, call) || isUnder(each, { frame, node: call }));
   const isChanging = (name: ts.Identifier): boolean => {

@@ -9,7 +9,7 @@ import { flowOf } from '../trace/flow.js';
 import { calledBy } from '../trace/origins.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
-import { modeOf } from './effect-rules.js';
+import { modeOf } from './deferral.js';
 import type { PlanState } from './plan-state.js';
 
 /** What a hook is told about its write, and the ORM resets afterwards. */
@@ -32,10 +32,17 @@ export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: 
   });
   if (!calls.every((call) => canWait(state, hook, call))) return false;
   for (const call of calls) {
-    verdict.ask(
-      questionId('hook-publish', code.context.service.name, fileOf(call), /[\w$.]*/.exec(call.getText())?.[0] ?? ''),
-      `${describe(call)} publishes from a hook that the writes may run. May it wait for their commit?`,
-      [AFTER],
+    const id = questionId(
+      'hook-publish',
+      code.context.service.name,
+      fileOf(call),
+      /[\w$.]*/.exec(call.getText())?.[0] ?? '',
+    );
+    const text = `${describe(call)} publishes from a hook that the writes may run.`;
+    verdict.assume(
+      { id, text: `${text} May it wait for their commit?`, choices: [AFTER] },
+      'after',
+      `${text} ${AFTER.text}`,
     );
     const frame = { parent: null, site: null, kind: 'root', fn: hook } as const;
     edits.defer(call, modeOf(flowOf({ frame, node: call }, true)));
@@ -55,7 +62,7 @@ function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.C
   return calls;
 }
 
-function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
+export function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
   const use = useOf(call);
   const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const pauses = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;

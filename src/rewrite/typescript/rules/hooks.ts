@@ -2,15 +2,20 @@ import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
-import { questionId, Verdict } from '../../engine/verdict.js';
+import { questionId, Verdict, type Decision } from '../../engine/verdict.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
 import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
-import { describe, fileOf, isQuery, levelsOf, rangeOf, type Step } from '../trace/trace.js';
+import { describe, fileOf, isQuery, levelsOf, rangeOf, type ExternalStep, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { narrowHooks } from './hook-owners.js';
-import { deferHookPublishes } from './hook-publishes.js';
+import { findLookups, usesCache } from '../trace/lookups.js';
+import { mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { useOf } from '../trace/uses.js';
+import { seesOtherValues } from './default-places.js';
+import { modeOf } from './deferral.js';
+import { canWait, deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
 import { oncePerView, type Code } from '../trace/code.js';
 
@@ -56,9 +61,13 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
         `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
       );
     else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
-      const external = stepsOf(code, hook).find(
-        (step) => step.kind === 'external' && !levelsOf(step).some(({ node }) => code.resolved(node)?.effects.publish),
-      );
+      const external = stepsOf(code, hook)
+        .filter((step) => step.kind === 'external')
+        .filter(
+          (step) =>
+            !levelsOf(step).some(({ node }) => code.resolved(node)?.effects.publish === true || isCommitHook(node)),
+        )
+        .find((step) => !isPlacedByDefault(state, hook, step));
       if (external !== undefined)
         askAboutHook(state, external.node, 'is in a hook that follows a write, and may reach outside the process');
     }
@@ -68,17 +77,48 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
     askAboutHook(state, afterCommit, "follows a transaction of the code's own, which now ends before the real commit");
 }
 
+function isCommitHook(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && methodOf(node) === 'afterCommit';
+}
+
+/** A hook's read stays where it is. What nothing waits for, and the clearing of a cache, follow the commit. */
+function isPlacedByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep): boolean {
+  const { code, verdict, edits, steps } = state;
+  const { node, frame } = step;
+  const question = toHookQuestion(code, node, 'is in a hook');
+  const effect = mainEffectOf(code, step);
+  const flow = flowOf(step, true);
+  if (verdict.answerTo(question.id) !== undefined) return false;
+  if (effect === 'read' || effect === 'cache-read') return true;
+  const isReadBack = usesCache(code, step) && steps.some((each) => each.kind === 'external' && usesCache(code, each));
+  const isSafe = (flow.isUnawaited && startsWork(code, step)) || effect === 'cache-clear';
+  const isDecided = findLookups(code, stepsOf(code, hook), step).length > 0;
+  if (!isSafe || isReadBack || isDecided || frame.parent !== null || !ts.isCallExpression(node)) return false;
+  if (useOf(node).isStarted || !canWait(state, hook, node) || seesOtherValues(state, step)) return false;
+  verdict.assume(
+    question,
+    'after',
+    `${describe(node)} is in a hook. In a scope it runs after the commit, and sees the row's object as it is by then.`,
+  );
+  edits.defer(node, modeOf(flow));
+  return true;
+}
+
 function askAboutHook({ code, verdict }: PlanState, node: ts.Node, what: string): void {
-  verdict.ask(
-    questionId('hook', code.context.service.name, fileOf(node), /[\w$.]*/.exec(node.getText())?.[0] ?? ''),
-    `${describe(node)} ${what}. May it run before the commit?`,
-    [
+  verdict.decide(toHookQuestion(code, node, what));
+}
+
+function toHookQuestion(code: Code, node: ts.Node, what: string): Decision {
+  return {
+    id: questionId('hook', code.context.service.name, fileOf(node), /[\w$.]*/.exec(node.getText())?.[0] ?? ''),
+    text: `${describe(node)} ${what}. May it run before the commit?`,
+    choices: [
       {
         value: 'before-commit',
         text: 'Whoever it tells does not find the write yet, a cache that it clears can be filled with the old row, and a rollback does not undo it.',
       },
     ],
-  );
+  };
 }
 
 /** Sequelize's `afterCommit` is not among them: the run time defers that. */

@@ -121,7 +121,9 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
   }
   const question = first === FAIL ? 'May that failure fail the whole handler?' : 'May that stay so?';
   const text = `If ${describe(query.node)} fails today, the error is caught, the earlier write stays and its event is lost. ${question}`;
-  return verdict.ask(handlerQuestionId(state, 'failure'), text, [first, ...rest]) === 'keep';
+  const decision = { id: handlerQuestionId(state, 'failure'), text, choices: [first, ...rest] } as const;
+  const note = `If ${describe(query.node)} fails, the error stays caught, and the earlier write commits without its event, as today.${first === FAIL ? " 'roll-back' is the stricter choice." : ''}`;
+  return (canKeep ? verdict.assume(decision, 'keep', note) : verdict.decide(decision)) === 'keep';
 }
 
 /** Reads that end before the first write stay as they are, and so do queries that are only passed on as a subquery. */

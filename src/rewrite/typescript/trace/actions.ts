@@ -5,7 +5,8 @@ import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../.
 import { outlineOf } from '../../../editing/outline.js';
 import { callbackKind } from './callbacks.js';
 import { oncePerView } from './code.js';
-import { externalRole, isAssertion, methodOf } from './external-calls.js';
+import { externalRole, isAssertion, isInProcess, methodOf } from './external-calls.js';
+import { findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
 import { otherDecoratorsOf } from './scope-decorator.js';
@@ -58,7 +59,9 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     const written = tracked ?? given;
     return hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null ? { index, written } : [];
   });
-  return { asserts: isAssertion(node), usual: externalRole(node, call), hasEffects, runnable };
+  const role = externalRole(node, call);
+  const isLocal = role === 'other' && call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '');
+  return { asserts: isAssertion(node), usual: isLocal ? null : role, hasEffects, runnable };
 });
 
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({

@@ -1,3 +1,4 @@
+import { inProcessPackages, setUpMethods } from '../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, unwrap } from '../../../editing/ast.js';
@@ -7,9 +8,6 @@ import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
 import { assignedTo } from '../../../editing/outline.js';
 
-/** Packages that compute in the process, or only log and measure. */
-const LOCAL_MODULES =
-  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|neverthrow|ts-results(?:-es)?|oxide\.ts|await-to-js|@attio\/fetchable|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
 const GLOBALS =
   /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clearTimeout|resolve|reject|require|super)\b/;
 const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.nextTick)$/;
@@ -35,7 +33,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   // A row whose model the analysis has lost track of.
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
-  if (callee.kind === 'external' && LOCAL_MODULES.test(callee.module)) return null;
+  if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
   if (callee.kind === 'unknown' && isOfLocalModule(node.expression, 0)) return null;
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
@@ -44,6 +42,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
   if (kind === 'value' && !isStarted)
     return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
+  if (isSetUp(node)) return null;
   if (isUpkeep) return 'broker';
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
@@ -57,6 +56,25 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** True if a call only makes or configures a client. In a promise's executor, a listener is how the code waits. */
+export function isSetUp(call: ts.CallExpression): boolean {
+  const { kind, isStarted } = useOf(call);
+  const isInPromise = ts.findAncestor(
+    call,
+    (node) => ts.isNewExpression(node) && node.expression.getText() === 'Promise',
+  );
+  const mayWait =
+    kind === 'awaited' ||
+    isStarted ||
+    (kind === 'returned' && /^(?:once|use|duplicate|configure)$/.test(methodOf(call)));
+  return (
+    setUpMethods.test(methodOf(call)) &&
+    ts.isPropertyAccessExpression(call.expression) &&
+    !mayWait &&
+    isInPromise === undefined
+  );
 }
 
 /** Whether a call's promise is in a race, or is awaited through a variable that has other uses too. */
@@ -90,6 +108,11 @@ const WRAPPERS =
   /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
 const MAX_ASSIGNMENTS = 4;
 
+/** True for a package whose results, too, only compute in the process. */
+export function isInProcess(name: string): boolean {
+  return inProcessPackages.test(name) && !WRAPPERS.test(name);
+}
+
 /** Whether a value is made from nothing but a package that computes in the process, such as one that `import()` loads. */
 function isOfLocalModule(written: ts.Expression, depth: number): boolean {
   const node = unwrap(written);
@@ -97,9 +120,7 @@ function isOfLocalModule(written: ts.Expression, depth: number): boolean {
   if (ts.isCallExpression(node)) {
     const [name] = node.arguments;
     if (/^(?:import|require)$/.test(node.expression.getText()))
-      return (
-        name !== undefined && ts.isStringLiteralLike(name) && LOCAL_MODULES.test(name.text) && !WRAPPERS.test(name.text)
-      );
+      return name !== undefined && ts.isStringLiteralLike(name) && isInProcess(name.text);
     return isOfLocalModule(node.expression, depth);
   }
   const found = ts.isIdentifier(node) && depth < MAX_ASSIGNMENTS ? findVariable(node, node.text) : null;

@@ -4,6 +4,7 @@ import { isAssignment, isAsync, isInside } from '../../../editing/ast.js';
 import { referencedNames } from '../../../editing/scope.js';
 import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
+import { useIn } from './passed-promises.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, type Use } from './uses.js';
 
@@ -44,7 +45,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let isRunning = 'isLazy' in step && step.isLazy === false;
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const use = endAt(frame.chain, useOf(level.node));
+    const use = endAt(frame.chain, useIn(level));
     const kind = kindIn(frame, use);
     if (hasResult) {
       const rest = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;

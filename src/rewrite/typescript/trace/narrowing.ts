@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { isStatementList, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
+import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, isReference } from '../../../editing/scope.js';
 import { directoriesUp } from '../../../editing/style.js';
 import type { Code } from './code.js';
@@ -15,6 +15,16 @@ export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Nod
   return checksNull(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
 }
 
+/** True if a node uses a property whose type an earlier check has narrowed, which it would lose in a callback. */
+export function losesNarrowing(code: Code, node: ts.Node): boolean {
+  const fn = enclosingFunction(node);
+  if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !checksNull(code, fileOf(node))) return false;
+  const isOperand = ts.findAncestor(node, (each) =>
+    ts.isStatement(each) ? 'quit' : ts.isBinaryExpression(each) || ts.isConditionalExpression(each),
+  );
+  return isOperand !== undefined || narrowingsBefore(code, { fn, statements: [node] }).length > 0;
+}
+
 /** Whether a variable can have a narrower type than its declared one. */
 export function isNarrowable(declaration: ts.Node): boolean {
   if (!ts.isVariableDeclaration(declaration) || declaration.initializer === undefined) return true;
@@ -23,7 +33,10 @@ export function isNarrowable(declaration: ts.Node): boolean {
   return !ts.isNumericLiteral(initializer) && !ts.isStringLiteralLike(initializer);
 }
 
-function narrowingsBefore(code: Code, { fn, statements }: StatementSpan): readonly ts.Node[] {
+function narrowingsBefore(
+  code: Code,
+  { fn, statements }: { readonly fn: FunctionNode; readonly statements: readonly [ts.Node, ...ts.Node[]] },
+): readonly ts.Node[] {
   const earlier: ts.Node[] = [];
   for (let node: ts.Node = statements[0]; node !== fn; node = node.parent) {
     const { parent, pos } = node;

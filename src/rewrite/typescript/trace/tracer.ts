@@ -7,12 +7,14 @@ import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents } from './background.js';
 import { awaitedCallback, callbackKind } from './callbacks.js';
 import { Code } from './code.js';
-import { answersCaller, methodOf } from './external-calls.js';
+import { answersCaller, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
 import { isForEach } from './flow.js';
 import { calledBy } from './origins.js';
+import { isOnOwnData } from './outside-effects.js';
+import { followArgument } from './passed-promises.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
 import {
@@ -120,7 +122,11 @@ export class Tracer {
         `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`,
       );
     const isOwn = origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
-    if (!isOwn && (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand)))
+    if (
+      !isOwn &&
+      !followArgument(this.code, node, frame) &&
+      (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand))
+    )
       this.steps.push({ kind: 'external', role: 'other', node: operand, frame });
     this.steps.push({ kind: 'await', node, frame });
   }
@@ -288,7 +294,8 @@ export class Tracer {
     const isPlainValue = (step: Step): boolean =>
       step.kind !== 'await' &&
       (step.kind !== 'external' ||
-        (!isAsync(step.frame.fn) && !isForEach(step.frame.site) && useOf(step.node).kind === 'returned'));
+        (!isAsync(step.frame.fn) &&
+          (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isOnOwnData(this.code, step))));
     if (kind === 'value' && !isStarted && inner.every(isPlainValue))
       return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
     const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
@@ -428,6 +435,8 @@ export class Tracer {
           `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
         );
     }
+    // A client's listeners run later, and not as a part of this work.
+    if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
     if (role === null || (callbacks.length > 0 && callbackKind(node, call, 0) !== null)) return;
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });

@@ -1,0 +1,319 @@
+/** Finds the place of an external call that keeps what the legacy code does, so that the owner need not be asked. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isInside, statementOf } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { cannotFollow } from '../trace/branches.js';
+import { methodOf } from '../trace/external-calls.js';
+import { flowOf } from '../trace/flow.js';
+import { usesCache } from '../trace/lookups.js';
+import { losesNarrowing } from '../trace/narrowing.js';
+import { calledBy } from '../trace/origins.js';
+import { effectOfCall, effectsOf, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { indexOf } from '../trace/step-index.js';
+import {
+  ancestorsOf,
+  describe,
+  isUnder,
+  levelsOf,
+  nodeIn,
+  sharesLoop,
+  type ExternalStep,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { findPublishBefore } from './after-publish.js';
+import { deferredExpression, findLaterWrite, localsIn } from './deferral.js';
+import { findBlockAround, type GuardedBlock } from './guarded-calls.js';
+import { writesBefore, type PlanState } from './plan-state.js';
+import { assignedBy } from './repeatable.js';
+
+export interface DefaultPlace {
+  readonly value: 'after' | 'inside';
+  /** For the pull request. */
+  readonly note: string;
+  /** The statements that wait for the commit together. */
+  readonly block?: GuardedBlock;
+}
+
+/** What the other rules allow for a call. */
+export interface Freedom {
+  readonly canStay: boolean;
+  readonly canDeferAlone: boolean;
+  /** The call with the reads that decide it. */
+  readonly guarded: GuardedBlock | undefined;
+  /** Whether a block may take all its calls along. */
+  canMove(block: GuardedBlock): boolean;
+}
+
+/** Calls that would wait for the commit together, and the code that holds them. */
+interface Move {
+  readonly calls: readonly ExternalStep[];
+  readonly places: readonly [Level, ...Level[]];
+}
+
+export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
+  if (step.role !== 'other' && step.role !== 'timer') return null;
+  const alone: Move = { calls: [step], places: [{ frame: step.frame, node: deferredExpression(state, step) }] };
+  const note = freedom.canDeferAlone && freedom.guarded === undefined ? justifyMove(state, alone) : null;
+  if (note !== null) return { value: 'after', note };
+  for (const block of state.edits.deferBlock === undefined ? [] : blocksAround(state, step, freedom)) {
+    const {
+      frame,
+      calls,
+      statements: [first, ...rest],
+    } = block;
+    const why = justifyMove(state, {
+      calls,
+      places: [{ frame, node: first }, ...rest.map((node) => ({ frame, node }))],
+    });
+    if (why !== null) return { value: 'after', note: why, block };
+  }
+  if (!freedom.canStay || freedom.guarded !== undefined || !isHarmlessRead(state, step)) return null;
+  return {
+    value: 'inside',
+    note: `${describe(step.node)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`,
+  };
+}
+
+/** Yields ever larger blocks around a call: with the uses of its result, its `try` or `if`, and the call that runs its callback. */
+function* blocksAround(state: PlanState, step: ExternalStep, freedom: Freedom): Generator<GuardedBlock> {
+  if (freedom.guarded !== undefined) yield freedom.guarded;
+  for (const level of levelsOf(step)) {
+    const around = ancestorsOf(level).filter((node) => ts.isTryStatement(node) || ts.isIfStatement(node));
+    for (const node of [level.node, ...around]) {
+      const block = findBlockAround(state, step, { frame: level.frame, node });
+      if (block !== null && freedom.canMove(block)) yield block;
+    }
+    if (level.frame.kind === 'call') return;
+  }
+}
+
+/** Returns why some calls can wait for the commit without a question, or null. */
+function justifyMove(state: PlanState, move: Move): string | null {
+  const { code, steps } = state;
+  const { calls, places } = move;
+  const holds = (level: Level): boolean => places.some((place) => isUnder(level, place));
+  const subject = calls.find((call) => !isReadEffect(mainEffectOf(code, call))) ?? calls[0];
+  if (subject === undefined) return null;
+  const effect = mainEffectOf(code, ...calls);
+  const flows = calls.map((call) => flowOf(call, true));
+  const isUnawaited = flows.every(({ detached, lost }) => lost === null && detached.some(holds));
+  if (!isUnawaited && (isReadEffect(effect) || /^(?:payment|storage|index|event|cache-write)$/.test(effect)))
+    return null;
+  if (steps.some((each) => (each.kind === 'query' || each.kind === 'publish') && holds(each))) return null;
+  if (places.some((place) => seesOtherValues(state, place)) || isReadBack(state, calls)) return null;
+  if (!calls.every((call) => startsWork(code, call) || !mayChangeData(state, call))) return null;
+  const named = describe(subject.node);
+  if (isUnawaited) return `Nothing waits for ${named}, so it starts after the commit.`;
+  const caughtBy = flows.map(({ swallowers }) => swallowers.find((each) => holds(each) || isAllSettled(each.node)));
+  const isContained = caughtBy.every((each) => each !== undefined);
+  if (effect === 'cache-clear') {
+    const reads = calls.length > 1 ? ', with the reads that decide it' : '';
+    return isContained || !isHandled(places[0])
+      ? `${named} clears a cache, so it runs after the commit${reads}. ${OVERTAKING}`
+      : null;
+  }
+  if (effect === 'notice' && (isContained || canFailLate(state, subject, places[0])))
+    return `${named} is a notice, so it is sent after the commit, in the old order.${isContained ? '' : ' If it fails, the caller still gets the error, but the messages after it are sent.'}`;
+  const isOnlyLogged =
+    isContained &&
+    flows.every(({ reader }, at) => reader !== null || caughtBy[at]?.node.kind === ts.SyntaxKind.CallExpression);
+  // A later query may need what the call has done, even where its failure is ignored.
+  const isLast = indexOf(steps)
+    .queries.after(subject)
+    .every((query) => cannotFollow(subject, query));
+  return isOnlyLogged && isLast
+    ? `The outcome of ${named} is at most logged, so it runs after the commit. ${OVERTAKING}`
+    : null;
+}
+
+const OVERTAKING = 'The relay does not wait for it.';
+
+function isAllSettled(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && methodOf(node) === 'allSettled';
+}
+
+/** True if a `catch` of the span would get the error of some code. */
+function isHandled(place: Level): boolean {
+  const catches = (level: Level): boolean =>
+    ancestorsOf(level).some((node) =>
+      ts.isTryStatement(node)
+        ? node.catchClause !== undefined && isInside(level.node, node.tryBlock)
+        : ts.isPropertyAccessExpression(node) && node.name.text === 'catch',
+    );
+  return levelsOf(place).some((level) => level.frame.kind === 'retry' || catches(level));
+}
+
+/**
+ * True if nothing counts on a call having succeeded: no `catch`, no later write, and no redelivery. The edit of a shared
+ * helper would also hold for its other callers, which are not judged here.
+ */
+function canFailLate({ code, steps, kind }: PlanState, call: ExternalStep, place: Level): boolean {
+  const isShared = levelsOf(place).some(({ frame }) => frame.kind === 'call' && code.callersOf(frame.fn).length > 1);
+  return kind !== 'subscriber' && !isShared && !isHandled(place) && findLaterWrite(steps, call) === undefined;
+}
+
+/** True if the span goes on to read a cache that some calls change, and would then get the old entry. */
+function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]): boolean {
+  const change = calls.find((call) => usesCache(code, call) && !isReadEffect(mainEffectOf(code, call)));
+  if (change === undefined) return false;
+  const { externals } = indexOf(steps);
+  const later = [...externals.after(change), ...externals.before(change).filter((each) => sharesLoop(each, change))];
+  const feedsSpan = (each: ExternalStep): boolean =>
+    !calls.includes(each) && usesCache(code, each) && flowOf(each, true).reader !== null && !isOnlyGuard(each.node);
+  // A cache in memory answers at once, so its reads are no steps.
+  const readsAtOnce = (node: ts.Node): boolean =>
+    effectOfCall(code, node) === 'cache-read' &&
+    !externals.all.some(({ node: own, parts = [own] }) => parts.some((part) => part === node));
+  const reaches = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    (readsAtOnce(node) || calledBy(code, node).some((fn) => findIn(fn, readsAtOnce) !== undefined));
+  return later.some(feedsSpan) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
+}
+
+/** True for the read in `if (await cache.get(key)) await cache.del(key)`. */
+function isOnlyGuard(read: ts.Node): boolean {
+  const { statement } = statementOf(read) ?? {};
+  return (
+    statement !== undefined &&
+    ts.isIfStatement(statement) &&
+    statement.elseStatement === undefined &&
+    /^[{\s]*await [\w.]*(?:del|unlink)\w*\([^;]*[;}\s]*$/i.test(statement.thenStatement.getText())
+  );
+}
+
+/** Searches the code of a frame that can run after a node. */
+function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | undefined {
+  const { frame, node } = level;
+  const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
+  const isLater = (each: ts.Node): boolean => each.pos >= node.end || (isInside(each, loop) && each.end <= node.pos);
+  return (frame.statements ?? [frame.fn]).flatMap(
+    (root) => findIn(root, (each) => isLater(each) && test(each)) ?? [],
+  )[0];
+}
+
+const CHANGES_RECEIVER = /^(?:set\w*|update|reload|(?:in|de)crement|push|pop|shift|splice|sort|add|delete|clear)$/;
+
+/** Returns the expression whose object a node changes, or null. */
+function changedBy(node: ts.Node): ts.Node | null {
+  if (!ts.isCallExpression(node)) return assignedBy(node);
+  if (/^(?:assign|merge|remove|refresh)$/.test(methodOf(node))) return node.arguments[0] ?? null;
+  return CHANGES_RECEIVER.test(methodOf(node)) && ts.isPropertyAccessExpression(node.expression)
+    ? node.expression.expression
+    : null;
+}
+
+/** True if code that waits for the commit would by then see other values, types or another async context. */
+export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
+  return (
+    losesNarrowing(code, place.node) ||
+    levelsOf(place).some((level) => {
+      const { frame, node } = level;
+      if (
+        frame.site !== null &&
+        ts.isCallExpression(frame.site) &&
+        /^run(?:With)?$/.test(methodOf(frame.site)) &&
+        calledBy(code, frame.site).length === 0
+      )
+        return true;
+      const given = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
+      const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
+      const changes = (each: ts.Node): boolean => {
+        const target = changedBy(each)?.getText() ?? '';
+        if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
+        // A variable of a loop is a new one in the next round.
+        return given.some(
+          ({ name, declaration }) =>
+            name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
+        );
+      };
+      return findLater(level, changes) !== undefined;
+    })
+  );
+}
+
+/** True if a call of unknown code may have done its work when it returns, on something that the span goes on to use. */
+function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
+  const { node, frame } = step;
+  if (!ts.isCallExpression(node) || calledBy(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
+    return true;
+  const receiver = node.expression.getText().replace(/\??\.\w+$/, '');
+  const objects = [node.expression, ...node.arguments]
+    .flatMap(localsIn)
+    .filter(({ name }) => isInside(name, node.expression) || !/(?:\bid|Id|_id)$/.test(pathAround(name).getText()));
+  const isUsed = (each: ts.Node): boolean =>
+    each.getText() === receiver || objects.some(({ name }) => ts.isIdentifier(each) && each.text === name.text);
+  return (
+    receiver === 'this' ||
+    /Sync$|^(?:set|enter|init)/.test(methodOf(node)) ||
+    (frame.parent !== null && objects.length > 0) ||
+    findLater(step, isUsed) !== undefined
+  );
+}
+
+function pathAround(node: ts.Node): ts.Node {
+  return ts.isPropertyAccessExpression(node.parent) ? pathAround(node.parent) : node;
+}
+
+function isHarmlessRead(state: PlanState, step: ExternalStep): boolean {
+  const effects = effectsOf(state.code, step);
+  // After a publish, a loop may be waiting for what the subscriber does.
+  const polls =
+    findPublishBefore(state, step) !== undefined &&
+    levelsOf(step)
+      .flatMap(ancestorsOf)
+      .some((node) => ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node));
+  if (!effects.every(isReadEffect) || polls) return false;
+  if (effects.includes('cache-read') && followsDeferredClear(state, step)) return false;
+  return (
+    !effects.includes('http-get') ||
+    (usesBody(step) && !writesBefore(state, step).some((write) => sharesValue(write, step)))
+  );
+}
+
+/** A GET of which at most the status is used is made for an effect. */
+function usesBody(step: ExternalStep): boolean {
+  const result = useOf(step.node).node.parent;
+  const isStatus = (name: ts.Node): boolean => /\b(?:ok|status\w*)$/.test(pathAround(name).getText());
+  const isOfResult = (name: ts.Identifier): boolean =>
+    name.pos >= result.end && isInside(findVariable(name, name.text) ?? name, result);
+  if (flowOf(step, true).reader === null) return false;
+  return !ts.isVariableDeclaration(result) || !identifiersIn(step.frame.fn).filter(isOfResult).every(isStatus);
+}
+
+/** The rewrite of another handler may have made a shared helper clear its cache only after the commit. */
+function followsDeferredClear({ steps }: PlanState, step: Step): boolean {
+  const functions = new Set(
+    indexOf(steps)
+      .queries.before(step)
+      .flatMap(levelsOf)
+      .map(({ frame }) => frame.fn),
+  );
+  return [...functions].some((fn) => /\bafterCommit\([^;]*(?:cache|redis|del|evict|invalidate)/i.test(fn.getText()));
+}
+
+/** True if a request is given something that a write was given or has returned, so that it may ask another service for that row. */
+function sharesValue(write: Step, request: Step): boolean {
+  const common = levelsOf(request).find(({ frame }) => nodeIn(write, frame) !== null);
+  const written = common === undefined ? null : nodeIn(write, common.frame);
+  if (common === undefined || written === null) return true;
+  const statement = statementOf(written)?.statement ?? written;
+  const own = variablesOf(statement);
+  return [...variablesOf(common.node)].some((each) => own.has(each) || isInside(each, statement));
+}
+
+/** Returns the local variables that a node reads, and those that they are made from. */
+function variablesOf(start: ts.Node): ReadonlySet<ts.Node> {
+  const found = new Set<ts.Node>();
+  const visit = (node: ts.Node): void => {
+    for (const name of identifiersIn(node)) {
+      const variable = findVariable(name, name.text);
+      if (variable === null || enclosingFunction(variable) === null || found.has(variable)) continue;
+      found.add(variable);
+      visit(ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable);
+    }
+  };
+  visit(start);
+  return found;
+}

@@ -1,0 +1,148 @@
+/** Whether a call can be put into `afterCommit`, and how. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
+import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../editing/scope.js';
+import { cannotFollow } from '../trace/branches.js';
+import { isLogging, isTelemetry, methodOf } from '../trace/external-calls.js';
+import type { Flow } from '../trace/flow.js';
+import type { PlanState, SendMode } from './plan-state.js';
+import { ancestorsOf, describe, isUnder, levelsOf, type ExternalStep, type Level, type Step } from '../trace/trace.js';
+import { hasExit, isContinuation, useOf } from '../trace/uses.js';
+import { indexOf } from '../trace/step-index.js';
+
+import { assignedBy } from './repeatable.js';
+
+export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
+  return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
+}
+
+/** A retry passes the last error on. */
+function isRetry(node: ts.Node): boolean {
+  return (
+    ts.isCallExpression(node) &&
+    node.arguments.some(isFunctionNode) &&
+    !/^(?:then|catch|allSettled|emitAsync|fromPromise)$/.test(methodOf(node))
+  );
+}
+
+export function findLaterWrite(steps: readonly Step[], step: Step): Step | undefined {
+  return indexOf(steps)
+    .writes.after(step)
+    .find((each) => !cannotFollow(step, each));
+}
+
+/** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
+export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
+  const use = useOf(node);
+  const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const isAnswer =
+    statement === 'returned' &&
+    (/^(?:(?:res|response|reply)\.|resolve\()/.test(node.getText()) ||
+      (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
+  const pauses = (each: ts.Node): boolean =>
+    ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
+  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, pauses) === undefined;
+  // The commit would wait for the promise that the call settles.
+  const settles = levelsOf({ frame, node }).some(
+    (level) =>
+      level.frame.kind === 'executor' &&
+      referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
+  );
+  return isPlain && !settles && (statement === 'discarded' || isAnswer || isOutcomeLogged(use.node));
+}
+
+export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
+  return identifiersIn(node).flatMap((name) => {
+    const declaration = findVariable(name, name.text);
+    return declaration !== null && enclosingFunction(declaration) !== null ? [{ name, declaration }] : [];
+  });
+}
+
+/** Whether a call reads a variable that may have changed by the commit. */
+export function readsChangingVariable({ node, frame }: Level): boolean {
+  const assigned = assignedNames(frame.fn);
+  const isPerRound = (declaration: ts.Node): boolean =>
+    ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
+  return localsIn(node).some(
+    ({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration) && !isInside(declaration, node),
+  );
+}
+
+/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
+export function sharesState({ span }: PlanState, step: ExternalStep): boolean {
+  if (readsChangingVariable(step)) return true;
+  const { node, frame } = step;
+  const names = localsIn(node);
+  const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
+  const region = frame.parent === null ? span.statements : [frame.fn];
+  // In a loop, what stands before the call also runs after it.
+  const loop = ancestorsOf({ frame, node }).findLast((each) => ts.isIterationStatement(each, false));
+  const isPerLoop = names.some(({ name, declaration }) => name.text === receiver && isInside(declaration, loop));
+  const isLater = (name: ts.Node): boolean =>
+    name.pos >= node.end || (!isPerLoop && isInside(name, loop) && !isInside(name, node));
+  return region.flatMap(identifiersIn).some((name) => name.text === receiver && isLater(name));
+}
+
+/** True if code does nothing but log, for each element of a list or under a condition. */
+export function onlyLogs(root: ts.Node): boolean {
+  const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
+  const acts = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? !(/^(?:forEach|filter|some|entries)$/.test(methodOf(node)) && node.arguments.every(isFunctionNode)) &&
+        ts.findAncestor(node, isLog) === undefined
+      : assignedBy(node) !== null || ts.isThrowStatement(node);
+  return (
+    !ts.isIdentifier(root) &&
+    !ts.isVariableStatement(root) &&
+    !ts.isReturnStatement(root) &&
+    !hasExit(root) &&
+    findIn(root, acts) === undefined
+  );
+}
+
+/** True for an awaited `Promise.allSettled` of which only the failures are logged. The run time logs those of a deferred call. */
+function isOutcomeLogged(awaited: ts.Node): boolean {
+  const { parent } = awaited;
+  if (!ts.isVariableDeclaration(parent) || !/^await Promise\.allSettled\(/.test(awaited.getText())) return false;
+  const uses = identifiersIn(enclosingFunction(parent) ?? parent).filter(
+    (name) => name.pos >= parent.end && isInside(findVariable(name, name.text) ?? name, parent),
+  );
+  return uses.every((name) => {
+    const statement = statementOf(name)?.statement;
+    return statement !== undefined && onlyLogs(statement) && !/\bvalue\b/.test(statement.getText());
+  });
+}
+
+/** Returns what `afterCommit` gets for a call: its whole expression, or its own part of a list that has other work too. */
+export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: ExternalStep): ts.Node {
+  const use = useOf(step.node);
+  const whole = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
+  let own: ts.Node = step.node;
+  while (ts.isPropertyAccessExpression(own.parent) && isContinuation(own.parent.name.text)) own = own.parent.parent;
+  // A promise that is kept in a variable or a list has started where it is made.
+  if (!isInside(own, whole) || isOutcomeLogged(use.node)) return own;
+  const { frame } = step;
+  const isOther = (each: Step): boolean =>
+    isUnder(each, { frame, node: whole }) && !isUnder(each, { frame, node: own });
+  return ts.isArrayLiteralExpression(own.parent) && steps.some(isOther) ? own : whole;
+}
+
+export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
+  const use = useOf(step.node);
+  const node = deferredExpression({ steps }, step);
+  const { queries, publishes } = indexOf(steps);
+  const isPart = (each: Step): boolean => each.frame === step.frame && isInside(each.node, node);
+  if (queries.all.some(isPart) || publishes.all.some(isPart))
+    return verdict.refuse(
+      'external-await',
+      `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
+    );
+  // The callback holds the whole expression, with its own `catch`.
+  const mode = modeOf({
+    ...flow,
+    swallowers: flow.swallowers.filter(
+      (each) => !use.swallowers.includes(each.node as ts.CallExpression) || !isInside(each.node, node),
+    ),
+  });
+  edits.defer(node, mode);
+}

@@ -1,0 +1,109 @@
+/** The words of the question `external`. */
+import type { Choice } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
+import { identifiersIn } from '../../../editing/scope.js';
+import { usesCache } from '../trace/lookups.js';
+import type { PlanState } from './plan-state.js';
+import { describe, type ExternalStep, type Step } from '../trace/trace.js';
+
+import { mainEffectOf, type Effect } from '../trace/outside-effects.js';
+import type { Question } from '../../../core/outcome.js';
+
+export const AFTER = {
+  value: 'after',
+  text: 'It runs after the commit, in order with the legacy sends. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
+};
+const INSIDE = {
+  value: 'inside',
+  text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call and its effect, or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible.',
+};
+
+export const COMMIT_BEFORE = {
+  value: 'commit-before',
+  text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
+};
+
+export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
+  const last = code.isJoined
+    ? 'If it takes more than a minute, the scope commits early.'
+    : 'If it queries the database, enough calls at once wait for ever for a second connection.';
+  const caught = losesEvent
+    ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
+    : '';
+  const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
+  const cache = usesCache(code, step)
+    ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
+    : '';
+  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${last}` };
+}
+
+/** The source does not show whether a call fills in an object that it is given. */
+export function afterChoice({ node, frame }: ExternalStep): Choice {
+  const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
+  const shared = identifiersIn(frame.fn).find(
+    ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
+  );
+  return shared === undefined
+    ? AFTER
+    : {
+        ...AFTER,
+        text: `${AFTER.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
+      };
+}
+
+/** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
+export function afterWriteChoice(call: ExternalStep, { node }: Step): Choice {
+  return {
+    ...AFTER,
+    text: `${afterChoice(call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
+  };
+}
+
+export const PLACES: Readonly<Record<string, string>> = {
+  after: 'after the commit',
+  inside: 'inside the transaction',
+  'commit-before': 'after a commit of the writes before it',
+};
+
+const EFFECTS: Readonly<Record<Effect, string>> = {
+  payment: 'calls a payment provider',
+  storage: 'changes stored files',
+  index: 'changes a search index',
+  http: 'sends an HTTP request that may change something',
+  'http-get': 'may ask another service for the row that is not committed yet',
+  event: 'runs listeners in the process',
+  notice: 'sends a notice that other code counts on',
+  'cache-write': 'writes to a cache',
+  'cache-clear': 'clears a cache',
+  'cache-read': 'reads a cache that may not show the change yet',
+  read: 'reads something that may not show the change yet',
+  unknown: 'may reach outside the process',
+};
+
+export function describeEffect({ code }: PlanState, calls: readonly ExternalStep[]): string {
+  return EFFECTS[mainEffectOf(code, ...calls)];
+}
+
+/** `isRecorded`: a later write runs only if the calls have succeeded. */
+export function recommend(
+  { code }: PlanState,
+  calls: readonly ExternalStep[],
+  choices: readonly Choice[],
+  isRecorded: boolean,
+): Pick<Question, 'recommended'> {
+  const effect = mainEffectOf(code, ...calls);
+  const isNeededFirst = effect === 'storage' || effect === 'index' || effect === 'cache-write';
+  const inside = isNeededFirst
+    ? 'A subscriber may need what it stores, and the event is sent only if that has succeeded.'
+    : `The ${isRecorded ? 'later write commits' : 'event is sent'} only if it has succeeded, as today.${effect === 'payment' ? ' Give it an idempotency key.' : ''}`;
+  const ranked = [
+    { value: 'commit-before', reason: 'It keeps the order of today, and the call holds no locks.' },
+    ...(isNeededFirst || isRecorded || effect === 'payment' ? [{ value: 'inside', reason: inside }] : []),
+    {
+      value: 'after',
+      reason: 'It finds the write committed, as today. That is right unless a subscriber needs its effect.',
+    },
+  ];
+  const recommended = ranked.find(({ value }) => choices.some((each) => each.value === value));
+  return recommended === undefined || choices.length === 1 ? {} : { recommended };
+}

@@ -1,0 +1,62 @@
+/** Finds the code that clears a cache in memory: a field, or a variable of a module. */
+import { oncePerObject } from '../../../core/memo.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isAssignment, walk, type FunctionNode } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { oncePerView } from './code.js';
+import { methodOf } from './external-calls.js';
+import { rangeOf } from './trace.js';
+
+const EMPTY = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
+
+/** For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise null. */
+export const clearedBy = oncePerObject((node: ts.Node): string | null => {
+  const target = ts.isCallExpression(node)
+    ? /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]
+    : ts.isDeleteExpression(node)
+      ? node.expression.getText()
+      : ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText())
+        ? node.left.getText()
+        : undefined;
+  const [, holder, name] = /^(([\w$]+)[\w$#.?]*)(?:\[|$)/.exec(target ?? '') ?? [];
+  if (holder === undefined || name === undefined) return null;
+  const variable = findVariable(node, name);
+  const isShared = variable === null ? name === 'this' || /^[A-Z]/.test(name) : enclosingFunction(variable) === null;
+  return isShared ? holder : null;
+});
+
+/** Returns the functions that put something into what a node clears, and that read the database without writing. They make it a cache of rows. */
+export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
+  const holder = clearedBy(eviction) ?? '';
+  const fills = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? methodOf(node) === 'set' && node.expression.getText() === `${holder}.set`
+      : ts.isBinaryExpression(node) &&
+        isAssignment(node) &&
+        node.left.getText().replace(/\[[^]*/, '') === holder &&
+        clearedBy(node) === null;
+  const found: FunctionNode[] = [];
+  walk(eviction.getSourceFile(), (node) => {
+    const fn = fills(node) ? enclosingFunction(node) : null;
+    const effects = fn === null ? [] : code.context.analysis.callsIn(rangeOf(fn)).map((call) => call.effects);
+    if (
+      fn !== null &&
+      effects.some(({ read }) => read) &&
+      !effects.some(({ write, transaction }) => write || transaction)
+    )
+      found.push(fn);
+  });
+  return found;
+});
+
+/** True if what a node clears is looked up by its keys, or is named as a cache. */
+export const looksLikeCache = oncePerObject((eviction: ts.Node): boolean => {
+  const holder = clearedBy(eviction) ?? '';
+  const isLookup = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? node.expression.getText() === `${holder}.get`
+      : ts.isElementAccessExpression(node) &&
+        node.expression.getText() === holder &&
+        (ts.isReturnStatement(node.parent) || ts.isArrowFunction(node.parent));
+  return /cache|memo/i.test(holder) || findIn(eviction.getSourceFile(), isLookup) !== undefined;
+});

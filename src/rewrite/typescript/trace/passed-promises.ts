@@ -1,0 +1,44 @@
+/** Follows a promise through a wrapper of the project that awaits it, as in `await timed('load', db.query(…))`. */
+import { oncePerObject } from '../../../core/memo.js';
+import { ts } from '../../../core/typescript.js';
+import { isStatementList, unwrap } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import { calledBy } from './origins.js';
+import { findChain, isInvocation } from './queries.js';
+import { ancestorsOf, type Frame, type Level } from './trace.js';
+import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
+
+/** For each frame, the call that awaits an argument. */
+const wrappersIn = oncePerObject((_: Frame) => new Map<ts.Node, ts.CallExpression>());
+
+/** Records that an `await` always waits for an argument whose work has been traced in the caller. Returns false for any other. */
+export function followArgument(code: Code, node: ts.AwaitExpression, frame: Frame): boolean {
+  const { fn, site, parent, kind } = frame;
+  const name = unwrap(node.expression);
+  if (kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site) || !ts.isIdentifier(name))
+    return false;
+  const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
+  const given = argument === undefined ? undefined : unwrap(argument);
+  if (argument === undefined || given === undefined || !isInvocation(given)) return false;
+  const effects = calledBy(code, given).length > 0 ? code.resolved(given)?.effects : undefined;
+  const isTraced = findChain(code, given) !== null || effects?.read === true || effects?.write === true;
+  const isOnEveryPath = ancestorsOf({ frame, node }).every((each) => {
+    if (isStatementList(each)) return !each.statements.some((earlier) => earlier.end <= node.pos && hasExit(earlier));
+    if (ts.isTryStatement(each)) return each.catchClause === undefined || alwaysFails(each.catchClause.block);
+    return (
+      !ts.isIfStatement(each) && !ts.isConditionalExpression(each) && !ts.isCatchClause(each) && !ts.isCaseBlock(each)
+    );
+  });
+  if (isTraced && isOnEveryPath) wrappersIn(parent).set(argument, site);
+  return isTraced && isOnEveryPath;
+}
+
+/** Like `useOf`, through such wrappers. */
+export function useIn({ frame, node }: Level): Use {
+  const use = useOf(node);
+  const wrapper = use.kind === 'value' ? wrappersIn(frame).get(use.node) : undefined;
+  if (wrapper === undefined) return use;
+  const outer = useIn({ frame, node: wrapper });
+  return { ...outer, swallowers: [...use.swallowers, ...outer.swallowers], isStarted: true };
+}
