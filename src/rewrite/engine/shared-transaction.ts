@@ -1,5 +1,6 @@
 /** What every language says and asks when statements that committed one by one share a transaction. */
 import type { Choice } from '../../core/outcome.js';
+import type { Verdict } from './verdict.js';
 
 /** SQL's functions for the time, which PostgreSQL holds still during a transaction. */
 export const SQL_TIME = /(?<![.\w:>])now\(\)|\bcurrent_timestamp\b/i;
@@ -12,6 +13,13 @@ export interface HazardQuestion {
   readonly kind: 'deadlock' | 'time' | 'isolation' | 'visibility';
   readonly text: string;
   readonly choice: Choice;
+  /** Said in place of the question, where nothing in the service depends on the change. */
+  readonly note?: string | undefined;
+}
+
+export function raiseHazard(verdict: Verdict, id: string, { text, choice, note }: HazardQuestion): void {
+  if (note === undefined) verdict.ask(id, text, [choice]);
+  else verdict.assume({ id, text, choices: [choice] }, choice.value, note);
 }
 
 export function toDeadlockQuestion(cause: string, isSubscriber: boolean): HazardQuestion {
@@ -28,9 +36,10 @@ export function toDeadlockQuestion(cause: string, isSubscriber: boolean): Hazard
   };
 }
 
-export function toTimeQuestion(first: string, second: string): HazardQuestion {
+export function toTimeQuestion(first: string, second: string, isOrdered: boolean): HazardQuestion {
   return {
     kind: 'time',
+    note: isOrdered ? undefined : `${describePair(first, second)} several rows, which now get the same time from 'now()'. No code was found that orders them by time.`,
     text: `${describePair(first, second)} several rows of a table that takes a time from 'now()', which stands still in a transaction. May they have the same time?`,
     choice: {
       value: 'same',
@@ -50,9 +59,10 @@ export function toIsolationQuestion(read: string, transaction: string): HazardQu
   };
 }
 
-export function toVisibilityQuestion(write: string, read: string): HazardQuestion {
+export function toVisibilityQuestion(write: string, read: string, isDecisive = true): HazardQuestion {
   return {
     kind: 'visibility',
+    note: isDecisive ? undefined : `${read} sees the rows of concurrent calls only once those have committed. The handler does not check its write with that result.`,
     text: `${read} reads the table that ${write} has written. May it miss what other calls are writing at the same time?`,
     choice: {
       value: 'miss',

@@ -37,7 +37,7 @@ export class Verdict {
     return this.answers[id];
   }
 
-  /** Returns the answer. Without one, records the question and returns the first choice, so that planning goes on. */
+  /** Returns the answer. Without one, records the question and returns the recommended or first choice, so that planning goes on. */
   ask(id: string, text: string, choices: readonly [Choice, ...Choice[]]): string {
     return this.decide({ id, text, choices });
   }
@@ -50,7 +50,7 @@ export class Verdict {
       this.answered[id] = given.value;
       this.notes.add(`Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`);
     } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
-    return (given ?? choices[0]).value;
+    return given?.value ?? question.recommended?.value ?? choices[0].value;
   }
 
   /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
@@ -60,6 +60,12 @@ export class Verdict {
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
     this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
     return value;
+  }
+
+  /** Takes a fact about the deployed service for granted, and lists it among what has to be in place first. */
+  require(question: Decision, condition: string): void {
+    if (this.answers[question.id] !== undefined) this.decide(question);
+    else this.notes.add(`Before this goes live, ${condition}`);
   }
 }
 

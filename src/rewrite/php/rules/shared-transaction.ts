@@ -4,6 +4,7 @@ import { shortName } from '../../../ir/php.js';
 import {
   describeChildBeforeParent,
   describeOpposedUpdates,
+  raiseHazard,
   READ_COMMITTED,
   SQL_TIME,
   toDeadlockQuestion,
@@ -13,6 +14,8 @@ import {
   toVisibilityQuestion,
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
+import { isOrderedByTime } from '../../engine/time-order.js';
+import { questionId } from '../../engine/verdict.js';
 import { argumentsOf, describe, nameOf } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
 import { reachOf, tablesReadBy } from '../trace/reads.js';
@@ -21,7 +24,7 @@ import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js
 import { mayPrecede, rootOf, loopsAround, type Level, type Step } from '../trace/steps.js';
 import { findTimedColumns, hasUniqueKey } from '../trace/tables.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
-import { ask, type ScopePlan } from './plan-state.js';
+import type { ScopePlan } from './plan-state.js';
 
 /** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
 export function checkSharedTransaction(plan: ScopePlan): boolean {
@@ -38,12 +41,14 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   if (code.isOnMysql) return checkSnapshot(plan);
   const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
   const tied = findPair(timed, points, (one, other) => one.table === other.table);
-  if (tied !== null) askAbout(plan, toTimeQuestion(...tied));
+  const isOrdered = ({ table, entity }: RowChange): boolean =>
+    [table, toTableKey(shortName(entity?.name ?? table))].some((name) => isOrderedByTime(code.context, name));
+  if (tied !== null) askAbout(plan, toTimeQuestion(...tied, timed.some(isOrdered)));
   return false;
 }
 
-function askAbout(plan: ScopePlan, { kind, text, choice }: HazardQuestion): void {
-  ask(plan, [kind], text, [choice]);
+function askAbout({ subject, verdict }: ScopePlan, hazard: HazardQuestion): void {
+  raiseHazard(verdict, questionId(hazard.kind, subject.file, subject.name), hazard);
 }
 
 /** A count or a search after a write sees the writes of other calls today, and would miss them until they commit. */

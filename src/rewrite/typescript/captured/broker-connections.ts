@@ -6,7 +6,7 @@ import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js
 import type { Code } from '../trace/code.js';
 import { injectionsOf, toPattern } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
-import { bare, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
+import { bare, calledBy, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { constructionsOf, isRepeated } from '../trace/pools.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
@@ -25,10 +25,10 @@ export function askForConnection(
   const wrong = /^(?:bull|redis)/.test(bus.transport)
     ? "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server"
     : "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
-  const answer = verdict.ask(
-    questionId('connection', code.context.service.name, bus.transport, name),
-    `The service has several connections for ${bus.transport}, such as ${describe(one)} and ${describe(other)}. Which connection of the relay leads to the same place as ${describe(call)}?`,
-    [
+  const answer = verdict.assume({
+    id: questionId('connection', code.context.service.name, bus.transport, name),
+    text: `The service has several connections for ${bus.transport}, such as ${describe(one)} and ${describe(other)}. Which connection of the relay leads to the same place as ${describe(call)}?`,
+    choices: [
       {
         value: 'own',
         text: `One of its own, '${name}', which 'outboxify relay --write' adds. The relay does not start without ${connectionVariable(name, bus.transport)}. If that leads elsewhere, ${wrong}.`,
@@ -37,7 +37,9 @@ export function askForConnection(
         value: 'default',
         text: `The usual one, which all routes without a 'connection' share. If that leads elsewhere, ${wrong}.`,
       },
-    ],
+    ]},
+    'own',
+    `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
   );
   return answer === 'own' ? name : undefined;
 }
@@ -154,6 +156,9 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
       return ofAll([callee.expression, ...all.filter(ts.isObjectLiteralExpression)]);
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
+    // A function without arguments that only returns options stands for those.
+    const results = ts.isCallExpression(node) && all.length === 0 ? calledBy(code, node).flatMap(resultsOf) : [];
+    if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression)) return ofAll(results);
     return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
   }
   const values = valuesOf(code, node);

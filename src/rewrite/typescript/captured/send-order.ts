@@ -1,7 +1,10 @@
 import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
-import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { isInCatchOf } from '../rules/catch-rules.js';
+import { textOf } from '../trace/row-changes.js';
+import { canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import type { Decision } from '../../engine/verdict.js';
 import { cannotFollow } from '../trace/branches.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import type { Flow } from '../trace/flow.js';
@@ -24,19 +27,41 @@ export function askForLaterWrite(
   const waits = (write: Step): boolean => mayWait || (left !== undefined && isUnder(write, left));
   const dependsOnSend = (write: Step): boolean =>
     waits(write) &&
+    // The question `send` is about a write that responds to a failed send.
+    !(canCommitSoFar(state) && levelsOf(write).some((level) => isInCatchOf(step, level))) &&
     !cannotFollow(step, write) &&
     (reader !== null || !swallowers.some((swallower) => hidesOutcome(swallower, step, write)));
-  const write = indexOf(state.steps).writes.after(step).find(dependsOnSend);
+  const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
+  const record = later.find((each) => mayRecordSend(state, step, each));
+  const write = record ?? later[0];
   if (write === undefined) return;
-  state.verdict.ask(
-    handlerQuestionId(state, 'order'),
-    `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
-    [
+  const question: Decision = {
+    id: handlerQuestionId(state, 'order'),
+    text: `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
+    choices: [
       {
         value: 'commit-first',
         text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${uses?.ids[0] === undefined ? '' : ` ${JOB_ID_CHANGES}`}`,
       },
     ],
+  };
+  // Without an earlier write, a failed send has so far left nothing behind.
+  const isFirstWrite = !followsWrite(state, step, (each) => !later.includes(each));
+  if (record !== undefined || isFirstWrite || uses?.ids[0] !== undefined) state.verdict.decide(question);
+  else
+    state.verdict.assume(
+      question,
+      'commit-first',
+      `${describe(write.node)} now commits with the earlier writes, even if the send of ${describe(step.call)} then fails. The message waits in the outbox for the relay.`,
+    );
+}
+
+const RECORD_OF_SEND = /sent|queue|publish|notified|dispatch|deliver|schedul|submit|emitted|process|pending|outbox|cursor|offset|stat(?:us|e)|mark|job/i;
+
+/** Whether the text of a write, or of a call that leads only to it, speaks of progress. */
+function mayRecordSend({ code }: PlanState, publish: PublishStep, write: Step): boolean {
+  return levelsOf(write).some(
+    (level) => !isUnder(publish, level) && ts.isExpression(level.node) && RECORD_OF_SEND.test(textOf(code, level.node)),
   );
 }
 

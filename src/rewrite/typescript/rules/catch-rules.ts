@@ -59,12 +59,13 @@ export function checkCommitError(state: PlanState): string | null {
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
   const isGuarded = (write: Step): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
   const [first] = span.statements;
-  if (writes.length === 0 || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
+  const [write] = writes;
+  if (write === undefined || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
   const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
   if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
   verdict.ask(
     handlerQuestionId(state, 'commit'),
-    `Today a 'catch' takes every failed write of ${describe(first)}. The commit now follows that 'catch'. Is an error that this function throws handled?`,
+    `Today a 'catch' takes the error if ${describe(write.node)} fails. The commit now follows that 'catch'. Is an error that this function throws handled?`,
     [
       {
         value: 'throw',
@@ -100,9 +101,9 @@ const responsesAmong = oncePerObject((steps: readonly Step[]) => {
     });
 });
 
-/** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
-export function askAboutResponse(state: PlanState, publish: PublishStep): void {
-  const isAround = (level: Level): boolean =>
+/** Whether a level is in a `catch` that gets the error of a publish. */
+export function isInCatchOf(publish: PublishStep, level: Level): boolean {
+  return (
     (level.frame.kind === 'catch' &&
       level.frame.parent !== null &&
       level.frame.site !== null &&
@@ -110,8 +111,12 @@ export function askAboutResponse(state: PlanState, publish: PublishStep): void {
       isUnder(publish, { frame: level.frame.parent, node: level.frame.site })) ||
     ancestorsOf(level).some(
       (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
-    );
-  const response = responsesAmong(state.steps).find(({ level }) => isAround(level))?.step;
+    ));
+}
+
+/** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
+export function askAboutResponse(state: PlanState, publish: PublishStep): void {
+  const response = responsesAmong(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
   state.verdict.ask(
     handlerQuestionId(state, 'send'),

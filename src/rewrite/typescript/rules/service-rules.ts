@@ -15,7 +15,7 @@ import type { PlanState } from './plan-state.js';
 import { findClients, findPools } from '../trace/pools.js';
 import { isInSources, sourcesWith } from '../trace/sources.js';
 import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
-import { questionId, type Verdict } from '../../engine/verdict.js';
+import { questionId, type Decision, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
@@ -126,16 +126,23 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     )
   )
     return;
-  verdict.ask(
-    questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
-    `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use ${code.isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
-    [
+  const question: Decision = {
+    id: questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
+    text: `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use ${code.isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
+    choices: [
       {
         value: 'yes',
         text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, no relay ever sends the event. A query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
       },
     ],
-  );
+  };
+  // The scope of a joined pool leaves other pools alone, and sends its messages itself if it has seen no write.
+  if (code.isJoined && state.kind === 'handler' && (one ?? 'default') === 'default')
+    verdict.require(
+      question,
+      `check that the queries on ${listOf(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event.`,
+    );
+  else verdict.decide(question);
 }
 
 function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {

@@ -6,6 +6,7 @@ import { isInFolder } from '../../../workspace/paths.js';
 import {
   describeChildBeforeParent,
   describeOpposedUpdates,
+  raiseHazard,
   READ_COMMITTED,
   toDeadlockQuestion,
   toIsolationQuestion,
@@ -13,6 +14,12 @@ import {
   toVisibilityQuestion,
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
+import { isOrderedByTime } from '../../engine/time-order.js';
+import { methodOf } from '../trace/external-calls.js';
+import { isOnNewRow } from '../trace/new-rows.js';
+import { isInspected } from '../trace/read-uses.js';
+import { findHooks } from './hooks.js';
+import { findQueryingValidators } from './validators.js';
 import { meetingOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
@@ -29,10 +36,10 @@ import {
   type QueryStep,
   type Step,
 } from '../trace/trace.js';
-import { keyKindOf } from '../trace/unique-keys.js';
+import { keyKindOf, mayReferTo } from '../trace/unique-keys.js';
 import { mayConflict } from './mongodb-rules.js';
 import { isRepeatable } from './repeatable.js';
-import { handlerQuestionId, type PlanState } from './plan-state.js';
+import { followsWrite, handlerQuestionId, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
 import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { indexOf } from '../trace/step-index.js';
@@ -53,7 +60,8 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   const all = steps
     .filter(isQuery)
     .flatMap((step) => (step.action === 'read' || isWrite(step) ? (rowChangeOf(code, step) ?? []) : []));
-  const changes = database === 'mongodb' ? [] : all;
+  // No other call can see or lock a row that this one has inserted.
+  const changes = database === 'mongodb' ? [] : all.filter((change) => !isOnNewRow(code, change, all));
   const findPair: FindPair = (test, only) => {
     const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
     for (const [at, first] of changes.slice(0, end).entries()) {
@@ -66,9 +74,9 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   };
   return {
     deadlock:
-      findOpposedUpdates(findPair) ??
+      findOpposedUpdates(code, findPair) ??
       findOpposedInserts(code, findPair, keeps) ??
-      (isOnMysql(code) ? findSharedLock(findPair) : null),
+      (isOnMysql(code) ? findSharedLock(code, findPair) : null),
     blindCheck: findBlindCheck(code, steps, all),
     tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
     staleRead: isOnMysql(code) ? findStaleRead(steps, isOpenAtStart) : null,
@@ -85,12 +93,11 @@ export interface Remedies {
 /** Asks about the hazards of a span that have no remedy. */
 export function checkSharedTransaction(state: PlanState, keeps = false): Remedies {
   const { code, steps, kind, verdict } = state;
-  const ask = ({ kind: id, text, choice }: HazardQuestion): unknown =>
-    verdict.ask(handlerQuestionId(state, id), text, [choice]);
+  const ask = (hazard: HazardQuestion): void => raiseHazard(verdict, handlerQuestionId(state, hazard.kind), hazard);
   const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber', keeps);
   const retry =
     (deadlock !== null || mayConflict(state)) &&
-    !keeps &&
+    !(keeps && steps.filter(isQuery).some(mayHideConflict)) &&
     isRepeatable(state) &&
     !(deadlock !== null && steps.filter(isWrite).some(isCaughtInLoop));
   if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
@@ -103,11 +110,37 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   if (blindCheck !== null) ask(blindCheck);
   if (tiedTimes !== null) ask(tiedTimes);
   const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
-  // On a joined pool, reads that the source does not show take part, too.
-  const isReadCommitted = staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined);
+  const isReadCommitted = staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined && readsInTransaction(state));
   if (staleRead !== null && own !== undefined) ask(toIsolationQuestion(staleRead, describe(own.node)));
   else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
   return { isReadCommitted, retry };
+}
+
+/** The run time keeps no work after a deadlock, unless a `catch` has swallowed that error or replaced it. */
+function mayHideConflict(step: Step): boolean {
+  const catches = (node: ts.Node): boolean =>
+    ts.isTryStatement(node) || (ts.isCallExpression(node) && /^(?:catch|then)$/.test(methodOf(node)));
+  return flowOf(step, true).swallowers.length > 0 || levelsOf(step).flatMap(ancestorsOf).some(catches);
+}
+
+/** Writes for which an ORM or the database also reads rows. */
+const READS_TOO = /\.(?:save|flush|persistAndFlush|upsert\w*|\w+AndFetch\w*)\(|\bconnectOrCreate\b|\bselect\s/i;
+
+/** On a joined pool, the reads of hooks, validators and the ORM itself take part, too. */
+function readsInTransaction(state: PlanState): boolean {
+  const { code, steps, kind } = state;
+  const queries = steps.filter(isQuery);
+  const isOpenAt = (step: Step): boolean => kind === 'subscriber' || followsWrite(state, step) || sharesLoop(step, step);
+  const reads = ({ action, node }: QueryStep): boolean => action === 'read' || READS_TOO.test(textOf(code, node));
+  const changes = queries.flatMap((step) => rowChangeOf(code, step) ?? []);
+  // At REPEATABLE READ, the search of an update or a delete locks gaps, and inserts into those deadlock.
+  const searchesGap = (one: RowChange): boolean =>
+    one.kind === 'update' && changes.some((other) => other.kind === 'insert' && other.table === one.table);
+  return (
+    queries.some((step) => (reads(step) && isOpenAt(step)) || findHooks(state, step.orm).length > 0) ||
+    changes.some(searchesGap) ||
+    findQueryingValidators(code, null).length > 0
+  );
 }
 
 function isOpenLoop(node: ts.Node): boolean {
@@ -150,9 +183,9 @@ const isCaughtInLoop = oncePerObject((step: Step): boolean =>
   flowOf(step, true).swallowers.some((swallower) => sharesLoop(swallower, step)),
 );
 
-function findOpposedUpdates(findPair: FindPair): string | null {
+function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
   // A loop that catches the errors of its inserts expects some keys to be taken.
-  const locks = ({ kind, isKeyed, step }: RowChange): boolean => kind === 'update' || isKeyed || isCaughtInLoop(step);
+  const locks = (change: RowChange): boolean => change.kind === 'update' || change.isKeyed || (isCaughtInLoop(change.step) && keyKindOf(code, change) !== 'generated');
   const [first, second] = findPair(
     (one, other) => one.table === other.table && locks(one) && locks(other) && !isSameRow(one, other),
   );
@@ -178,6 +211,7 @@ function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): str
 /** Whether two statements, or all rounds of one, find their rows by the same variables. */
 function isSameRow(first: RowChange, second: RowChange): boolean {
   const { step, criteria } = first;
+  if (step.node === second.step.node && first.kind === 'insert' && criteria.length > 0 && criteria.every(isConstant)) return true;
   if (first === second) {
     const loop = ancestorsOf(step).findLast((node) => ts.isIterationStatement(node, false));
     const assigned = assignedNames(step.frame.fn);
@@ -201,6 +235,11 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
   return one.every((name) => other.includes(name)) || other.every((name) => one.includes(name));
 }
 
+function isConstant(node: ts.Node): boolean {
+  if (ts.isPropertyAssignment(node)) return isConstant(node.initializer);
+  return ts.isObjectLiteralExpression(node) ? node.properties.length > 0 && node.properties.every(isConstant) : ts.isLiteralExpression(node);
+}
+
 /** Returns the variables in some nodes, with the properties that are read of them. */
 const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[] =>
   nodes
@@ -209,7 +248,7 @@ const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[]
 );
 
 /** InnoDB checks a foreign key or a taken key with a shared lock, which an update then has to make exclusive. */
-function findSharedLock(findPair: FindPair): string | null {
+function findSharedLock(code: Code, findPair: FindPair): string | null {
   const [keyed, own] = findPair(
     (one, other) => one.kind === 'insert' && one.isKeyed && other.kind === 'update' && one.table === other.table,
   );
@@ -224,6 +263,7 @@ function findSharedLock(findPair: FindPair): string | null {
       one.kind === 'insert' &&
       other.kind === 'update' &&
       one.table !== other.table &&
+      mayReferTo(code, one.table, other.table) &&
       !isLockedBefore(one, other.table),
   );
   return insert === undefined || update === undefined
@@ -237,6 +277,7 @@ const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
 
 /** A unique key makes the second call wait, and so does a row that both update. Other rows are unseen until their commit. */
 function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly RowChange[]): HazardQuestion | null {
+  let harmless: HazardQuestion | null = null;
   for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {
     const isCheck = (read: QueryStep): boolean => {
       if (!tablesReadBy(code, read.node).includes(table)) return false;
@@ -245,10 +286,16 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
       return seesOthers && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
     };
     const later = indexOf(steps).queries.after(step);
-    const check = later.find((each) => each.action === 'read' && isCheck(each));
-    if (check !== undefined) return toVisibilityQuestion(describe(step.node), describe(check.node));
+    for (const read of later.filter((each) => each.action === 'read' && isCheck(each))) {
+      // The search of a find-or-create helper that is called again could always miss a concurrent insert.
+      const isEarlierSearch = read.frame.fn === step.frame.fn && read.node.end <= step.node.pos;
+      const isDecisive = AGGREGATE.test(textOf(code, read.node)) || (!isEarlierSearch && isInspected(read));
+      const hazard = toVisibilityQuestion(describe(step.node), describe(read.node), isDecisive);
+      if (isDecisive) return hazard;
+      harmless ??= hazard;
+    }
   }
-  return null;
+  return harmless;
 }
 
 /** Whether a read is in the `catch` of a `try` that holds nothing but the write, so that it runs only without that write. */
@@ -285,12 +332,13 @@ function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
     DATABASE_TIME.test(step.node.getText()) ||
     ((step.orm.id !== 'prisma' || /\$\w+Raw/.test(step.node.getText())) &&
       findTimedTables(code, null).some((text) => text.includes(table)));
-  const [first, second] = findPair(
-    (one, other) => one.kind === 'insert' && other.kind === 'insert' && one.table === other.table && isTimed(one),
-  );
+  const areTied = (one: RowChange, other: RowChange): boolean =>
+    one.kind === 'insert' && other.kind === 'insert' && one.table === other.table && isTimed(one);
+  const ordered = findPair((one, other) => areTied(one, other) && isOrderedByTime(code.context, one.table));
+  const [first, second] = ordered.length > 0 ? ordered : findPair(areTied);
   return first === undefined || second === undefined
     ? null
-    : toTimeQuestion(describe(first.step.node), describe(second.step.node));
+    : toTimeQuestion(describe(first.step.node), describe(second.step.node), ordered.length > 0);
 }
 
 /** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */

@@ -3,6 +3,7 @@ import { findIn, unwrap } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
+import { isRow } from './models.js';
 import { sourcesWith } from './sources.js';
 import { describe, type QueryStep } from './trace.js';
 import { useOf } from './uses.js';
@@ -35,7 +36,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   if (!isWrite && !isEnlisted && kind !== 'awaited' && kind !== 'returned' && !isStarted) return null;
   // A write with a transaction of its own would stay outside the scope's.
   if (isWrite && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText()))) return null;
-  const step = { kind: 'query', node, orm, action: isWrite ? 'write' : 'read', root, isLazy: false } as const;
+  const changesRow = /^(?:update|save|destroy|(?:in|de)crement)$/.test(methodOf(node)) && isRow(code, root);
+  const step = { kind: 'query', node, orm, action: isWrite || changesRow ? 'write' : 'read', root, isLazy: false } as const;
   if (isEnlisted) return { ...step, enlistment: 'present' };
   if (!isPath(root) || verdict.answerTo(idOf(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
@@ -51,6 +53,7 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
 }
 
 export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: QueryStep): void {
+  if (isRow(code, root)) return;
   verdict.ask(
     idOf(code, root),
     `The type of '${baseOf(root)}' is not known. Is ${describe(node)} a query of ${orm.id}?`,

@@ -5,6 +5,8 @@ import type { Code } from './code.js';
 import { injectionsOf } from './constants.js';
 import { methodOf } from './external-calls.js';
 import { endsOf } from './origins.js';
+import { findChain } from './queries.js';
+import { findInSources, oncePerService } from './sources.js';
 
 const MAX_DEPTH = 6;
 
@@ -37,4 +39,35 @@ function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
     ts.isParameter(variable) &&
     /^(?:typeof |ModelStatic<|Sequelize$)/.test(variable.type?.getText() ?? '')
   );
+}
+
+/** Whether a value is a row that a model has loaded, or is declared as an instance of a model. */
+export function isRow(code: Code, value: ts.Node): boolean {
+  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  const type = variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable)) ? variable.type?.getText() : undefined;
+  if (type !== undefined && findModelClasses(code, null).has(type)) return true;
+  const isLoad = (end: ts.Node): boolean =>
+    ts.isCallExpression(end) && /^find(?:All|One|ByPk|ById)?$/.test(methodOf(end)) && findChain(code, end) !== null;
+  const ends = endsOf(code, iteratedBy(value) ?? value);
+  return ends.length > 0 && ends.every(isLoad);
+}
+
+const findModelClasses = oncePerService(
+  (code, _: null): ReadonlySet<string> =>
+    new Set(
+      findInSources(code, /['"]sequelize(?:-typescript)?['"]/, ts.isClassDeclaration)
+        .filter((each) => /^@Table\b/.test(each.getText()) || /^extends Model\b/.test(each.heritageClauses?.[0]?.getText() ?? ''))
+        .flatMap(({ name }) => name?.text ?? []),
+    ),
+);
+
+/** Returns the list whose elements a name stands for, in `for…of` or in the callback of `map`. */
+export function iteratedBy(name: ts.Node): ts.Expression | null {
+  const variable = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  if (variable === null || !(ts.isVariableDeclaration(variable) || ts.isParameter(variable))) return null;
+  const host = variable.parent.parent;
+  if (ts.isForOfStatement(host)) return host.expression;
+  if (!ts.isParameter(variable) || variable.parent.parameters[0] !== variable || !ts.isCallExpression(host)) return null;
+  const callee = host.expression;
+  return ts.isPropertyAccessExpression(callee) && /^(?:map|flatMap|forEach)$/.test(callee.name.text) ? callee.expression : null;
 }

@@ -5,6 +5,8 @@ import { findVariable } from '../../../editing/scope.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
 import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
+import { follow } from './constants.js';
+import { iteratedBy } from './models.js';
 import { endsOf, keyOf } from './origins.js';
 import { argumentsOf, isInvocation, sqlOf } from './queries.js';
 import type { QueryStep } from './trace.js';
@@ -46,7 +48,7 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     return { step, kind: 'update', isKeyed, table: normalize(table ?? tableOf(first, calls)), criteria };
   }
   if (call !== undefined) {
-    const kind = isUpsert ? 'update' : (kindOf(code, call) ?? 'update');
+    const kind = isUpsert || savesLoadedRow(code, step, call) ? 'update' : (kindOf(code, call) ?? 'update');
     const receiver = receiverOf(call);
     // An instance belongs to the model that has loaded it.
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
@@ -94,6 +96,15 @@ const statementsOf = oncePerView((code: Code, node: ts.Expression): readonly str
       .flatMap((each) => (ts.isObjectLiteralExpression(each) && calls.length > 1 ? [] : sqlOf(code, each))),
   );
 });
+
+/** Whether `save` is given a row that a caller has loaded, or one of a loaded list. */
+function savesLoadedRow(code: Code, { frame }: QueryStep, call: Invocation): boolean {
+  if (!ts.isCallExpression(call) || methodOf(call) !== 'save') return false;
+  const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
+  const { node } = follow(code, { node: saved, frame });
+  const ends = endsOf(code, iteratedBy(node) ?? node);
+  return ends.length > 0 && ends.every(isLoad);
+}
 
 function isLoad(end: ts.Node): end is ts.CallExpression {
   return ts.isCallExpression(end) && /^(?:find|load|preload)/.test(methodOf(end));
@@ -164,7 +175,7 @@ function tableOf(call: Invocation, calls: readonly Invocation[]): string {
   const named = calls
     .filter(ts.isCallExpression)
     .filter(
-      (each) => /^(?:into|from|table|get\w*Repository)$/.test(methodOf(each)) || isGeneral(receiverOf(each).getText()),
+      (each) => /^(?:into|from|table|insertInto|updateTable|(?:select|delete)From|\$relatedQuery|get\w*Repository)$/.test(methodOf(each)) || isGeneral(receiverOf(each).getText()),
     )
     .flatMap((each) => each.arguments[0] ?? [])
     .find((each) => ts.isStringLiteralLike(each) || isModuleName(each));

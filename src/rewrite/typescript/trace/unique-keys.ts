@@ -69,12 +69,22 @@ function toName(name: string): string {
   return toTableKey(name.replace(/(?<=.)(?:Model|Entity)$/, ''));
 }
 
-const keyKindOfTable = oncePerService((code: Code, table: string): KeyKind => {
+const definitionOf = oncePerService((code: Code, table: string): string => {
   const definitionsOf = (wanted: readonly string[]): readonly Definition[] =>
     findDefinitions(code, null).filter(({ names }) => names.some((name) => wanted.includes(name)));
-  const text = definitionsOf(definitionsOf([table]).flatMap(({ names }) => names))
+  return definitionsOf(definitionsOf([table]).flatMap(({ names }) => names))
     .map((each) => each.text)
     .join('\n');
+});
+
+/** Whether a table may have a foreign key to another. Only the migration that creates it can show that it has none. */
+export function mayReferTo(code: Code, child: string, parent: string): boolean {
+  const text = definitionOf(code, child).toLowerCase().replaceAll('_', '');
+  return !/create ?table/.test(text) || /references|foreign|toone/.test(text) || text.includes(parent);
+}
+
+const keyKindOfTable = oncePerService((code: Code, table: string): KeyKind => {
+  const text = definitionOf(code, table);
   if (UNIQUE.test(text)) return 'unique';
   if (/primary\s+key\s*\([^)]*,|@@id\b|\.primary\(\[/i.test(text)) return 'natural';
   return GENERATED.test(text) ? 'generated' : PRIMARY.test(text) ? 'natural' : 'unknown';

@@ -1,0 +1,31 @@
+import { ts } from '../../../core/typescript.js';
+import { identifiersIn } from '../../../editing/scope.js';
+import { isLogging } from './external-calls.js';
+import { levelsOf, type Level, type Step } from './trace.js';
+
+const MAX_DEPTH = 40;
+
+/** Whether the handler does more with the result of a read than return or log it. In doubt it does. */
+export function isInspected(read: Step): boolean {
+  return isUsed(read.node, levelsOf(read), 0);
+}
+
+function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolean {
+  const { parent } = value;
+  const [level, caller] = levels;
+  if (level === undefined || depth > MAX_DEPTH) return true;
+  if (ts.isExpressionStatement(parent) || (ts.isCallExpression(parent) && isLogging(parent))) return false;
+  if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) {
+    if (ts.findAncestor(parent, ts.isFunctionLike) !== level.frame.fn) return true;
+    return caller !== undefined && isUsed(caller.node, levels.slice(1), depth + 1);
+  }
+  if (ts.isVariableDeclaration(parent) && ts.isIdentifier(parent.name)) {
+    const { name } = parent;
+    return identifiersIn(level.frame.fn).some((each) => each !== name && each.text === name.text && isUsed(each, levels, depth + 1));
+  }
+  return !passesOn(parent) || isUsed(parent, levels, depth + 1);
+}
+
+function passesOn(node: ts.Node): boolean {
+  return [ts.isAwaitExpression, ts.isParenthesizedExpression, ts.isAsExpression, ts.isObjectLiteralElementLike, ts.isObjectLiteralExpression].some((test) => test(node));
+}
