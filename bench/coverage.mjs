@@ -1,7 +1,8 @@
 // Counts how many broker findings of real repositories get a patch. See docs/accuracy.md.
 //   npm run build && node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
-// `migration outbox --write`, and then the rewrite to dual-publish with its verification. Questions get their first choice.
+// `migration outbox --write`, and then the rewrite to dual-publish with its verification.
+// Questions get their recommended choice, or else their first. Each risk counts as one question.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
 // 'broken-promise' means that `scan` offered a rewrite which the commands then refused.
 import { createHash } from 'node:crypto';
@@ -46,12 +47,22 @@ for (const folder of checkouts) {
 const refusals = {};
 for (const attempts of repositories)
   for (const code of new Set(attempts.flatMap(({ codes }) => codes))) refusals[code] = (refusals[code] ?? 0) + 1;
+const counts = repositories
+  .flatMap((attempts) => [...new Set(attempts.map(({ asked = [] }) => asked))])
+  .map((asked) => asked.length)
+  .filter((count) => count > 0)
+  .sort((a, b) => a - b);
 console.log(
   JSON.stringify({
     repositories: repositories.length,
     findings: repositories.flat().length,
     automatic: meanShare(['automatic']),
     withAnswers: meanShare(['automatic', 'asks']),
+    questionsPerHandler: {
+      handlers: counts.length,
+      mean: (counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1)).toFixed(2),
+      p90: counts[Math.ceil(counts.length * 0.9) - 1] ?? 0,
+    },
     repositoriesByRefusal: Object.fromEntries(Object.entries(refusals).sort(([, a], [, b]) => b - a)),
   }),
 );
@@ -86,6 +97,8 @@ async function measure(copy, repository) {
     mkdirSync(values.patches, { recursive: true });
     const name = `${repository} ${key}`.replace(/[^\w.-]+/g, '_');
     writeFileSync(path.join(values.patches, `${name}.patch`), toPatch(result.changes));
+    const questions = result.asked.map(({ id, text, choices }) => `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`);
+    writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps].join('\n')}\n`);
   }
   return attempts;
 }
@@ -109,18 +122,18 @@ function draw(findings) {
     .slice(0, Number(values.sample));
 }
 
-async function attempt(input, finding, answers) {
+async function attempt(input, finding, answers, asked = []) {
   if (finding === undefined) return { outcome: 'refused', codes: ['lost-by-set-up'], detail: '', changes: [] };
   const findings = findingsOfHandler(input.analysis, finding);
-  const { changes, reasons, questions = [] } = await prepareRewrite(input, findings, 'dual-publish', { answers });
+  const { changes, reasons, followUps, questions = [] } = await prepareRewrite(input, findings, 'dual-publish', { answers });
   const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
   if (changes.length > 0)
-    return { outcome: kinds.length === 0 ? 'automatic' : 'asks', codes: [], detail: kinds.join(' '), changes };
+    return { outcome: kinds.length === 0 ? 'automatic' : 'asks', codes: [], detail: kinds.join(' '), changes, asked, followUps };
   const firm = [...new Map(reasons.filter(({ code }) => code !== 'unanswered').map((each) => [each.code, each])).values()];
-  if (firm.length > 0 || questions.length === 0) {
+  if (firm.length > 0 || questions.every(({ id }) => id in answers)) {
     const detail = firm.map(({ code, message }) => `${code}: ${message}`).join('\t');
     return { outcome: 'refused', codes: firm.map(({ code }) => code), detail, changes };
   }
-  const first = questions.map(({ id, choices }) => [id, choices[0].value]);
-  return attempt(input, finding, { ...answers, ...Object.fromEntries(first) });
+  const chosen = questions.map(({ id, choices, recommended }) => [id, recommended?.value ?? choices[0].value]);
+  return attempt(input, finding, { ...answers, ...Object.fromEntries(chosen) }, [...asked, ...questions]);
 }

@@ -85,6 +85,8 @@ export interface RewriteOptions extends ChangeOptions {
   readonly db?: string;
   /** Answers to the rewrite's questions, each as `id=value`. */
   readonly answer?: readonly string[];
+  /** Ids of lists of risks. */
+  readonly accept?: readonly string[];
   /** Message type, when the code does not name one. */
   readonly event?: string;
   /** Whether a Symfony handler's messages leave as classes of primitives. */
@@ -100,6 +102,8 @@ export interface InboxOptions extends ChangeOptions {
   /** `Class.method`, or the name of the subscriber's function. */
   readonly subscriber?: string;
   readonly answer?: readonly string[];
+  /** Ids of lists of risks. */
+  readonly accept?: readonly string[];
   /** Why the subscriber needs no inbox. */
   readonly idempotent?: string;
 }

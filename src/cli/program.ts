@@ -117,10 +117,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(new Option('--to <stage>', 'stage to bring the handler to').choices(['dual-publish', 'outbox-only']))
     .option('--force <why>', 'pass a gate that is not met, and say why')
     .option('--db <url>', 'connection string, for the gate of outbox-only')
-    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [
-      ...(all ?? []),
-      value,
-    ])
+    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
+    .option('--accept <id>', 'accept the list of risks with this id; repeatable', appendValue)
     .option('--event <name>', 'message type')
     .addOption(new Option('--form <form>', 'form of a dual-publish rewrite').choices(['explicit', 'captured']))
     .option('--integration-event', 'Symfony: relay a generated class of primitives')
@@ -128,10 +126,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
   change(program.command('inbox').argument('[subscriber]', 'Class.method, or file:line'))
-    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [
-      ...(all ?? []),
-      value,
-    ])
+    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
+    .option('--accept <id>', 'accept the list of risks with this id; repeatable', appendValue)
     .option('--idempotent <reason>', 'mark the subscriber as one that needs no inbox, and say why')
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
   common(program.command('relay'), dataFormats)
@@ -340,4 +336,8 @@ function toInstant(value: string): string {
   if (!isComplete || Number.isNaN(Date.parse(value)))
     throw new InvalidArgumentError("Expected an instant with its offset, such as '2026-03-01T12:00:00Z'.");
   return value;
+}
+
+function appendValue(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
 }

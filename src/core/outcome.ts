@@ -17,6 +17,14 @@ export interface Question {
   readonly recommended?: { readonly value: string; readonly reason: string };
 }
 
+/** The open questions of one rewrite that have only one choice. They are accepted together or not at all. */
+export interface RiskList {
+  /** What `--accept` takes. It changes with the risks, but not with their line numbers. */
+  readonly id: string;
+  /** Worst first. */
+  readonly items: readonly { readonly id: string; readonly value: string; readonly text: string }[];
+}
+
 export interface Choice {
   readonly value: string;
   /** What changes in behaviour. */

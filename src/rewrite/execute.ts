@@ -133,10 +133,16 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   }
 }
 
+/** No answer lifts a refusal, so nothing is asked beside one. */
+function openQuestions({ reasons, questions }: CodemodResult & { readonly kind: 'blocked' }): readonly Question[] {
+  return reasons.length > 0 ? [] : questions;
+}
+
 async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   const { result, codemod } = step.planned;
   if (result.kind === 'blocked') {
-    const { questions, snippet } = result;
+    const { snippet } = result;
+    const questions = openQuestions(result);
     const reasons = [...result.reasons, ...questions.map(({ text }) => ({ code: 'unanswered', message: text }))];
     return {
       changes: [],
@@ -255,7 +261,8 @@ function preview(
   subject: Finding['handler'] | Subscriber,
 ): RewritePreview {
   if (result.kind === 'blocked') {
-    const { reasons, questions, snippet } = result;
+    const { reasons, snippet } = result;
+    const questions = openQuestions(result);
     return { possible: false, reasons, questions, ...(snippet === null ? {} : { snippet }), patch: '' };
   }
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };

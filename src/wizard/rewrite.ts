@@ -1,5 +1,6 @@
-import type { Question } from '../core/outcome.js';
+import type { Question, RiskList } from '../core/outcome.js';
 import { printable, type TextStyle } from '../report/text.js';
+import { answersAccepting, isRisk, listRisks, riskLines } from '../rewrite/engine/risks.js';
 import { chooseSaving, runAndSave } from './saving.js';
 import { listSome } from './screens.js';
 import type { ProjectView, Proposal, Rewrite, Saving, Session } from './session.js';
@@ -11,7 +12,14 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   const answers: Record<string, string> = {};
   let proposal = await view.prepare(step, target, answers);
   while (proposal.reasons.length === 0 && proposal.questions.length > 0) {
-    for (const question of proposal.questions) {
+    // An answer can add or remove risks, so those come last.
+    const questions = proposal.questions.filter((each) => !isRisk(each));
+    const risks = questions.length === 0 ? listRisks(proposal.questions) : undefined;
+    if (risks !== undefined) {
+      if (!(await askToAccept(session, risks))) return showRefusal(session, proposal);
+      Object.assign(answers, answersAccepting(risks));
+    }
+    for (const question of questions) {
       const answer = await ask(session, question);
       if (answer === null) return showRefusal(session, proposal);
       answers[question.id] = answer;
@@ -38,14 +46,25 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
 }
 
 /** The first choice leaves the code alone, so that a hasty Enter accepts no change in behaviour. */
-async function ask({ asker, print }: Session, { text, choices }: Question): Promise<string | null> {
+async function ask({ asker, print }: Session, { text, choices, recommended }: Question): Promise<string | null> {
   print(['', printable(text), ...choices.map((choice) => `  ${choice.value}: ${printable(choice.text)}`)].join('\n'));
+  if (recommended !== undefined) print(`Recommended: ${recommended.value}. ${printable(recommended.reason)}`);
   const offered = choices.map(({ value }, index) => ({ value: String(index), label: value }));
   const answer = await asker.choose({
     message: 'Your answer?',
     choices: [{ value: 'none', label: 'Leave it for now' }, ...offered],
   });
   return choices[Number(answer)]?.value ?? null;
+}
+
+async function askToAccept({ asker, print }: Session, risks: RiskList): Promise<boolean> {
+  const isOne = risks.items.length === 1;
+  print(['', isOne ? 'Risk:' : 'Risks, worst first:', ...riskLines(risks).map(printable)].join('\n'));
+  const answer = await asker.choose({
+    message: isOne ? 'Accept this risk?' : 'Accept these risks?',
+    choices: [{ value: 'no', label: 'Leave it for now' }, { value: 'yes', label: 'Yes' }],
+  });
+  return answer === 'yes';
 }
 
 function showRefusal({ print, style }: Session, { reasons, snippet }: Proposal): void {

@@ -38,10 +38,7 @@ it.skipIf(!postgres.available || !redis.available)(
       const { code, stdout, stderr } = await outboxify(args, { cwd });
       expect(code, stdout + stderr).toBe(0);
     };
-    const answers = ['orders-mail=default', 'orders-reports=own'].flatMap((each) => [
-      '--answer',
-      `connection:orders:bullmq:${each}`,
-    ]);
+    const answers = ['--answer', 'connection:orders:bullmq:orders-mail=default'];
     await run('init');
     await run('migration', 'outbox', '--write');
     await run('rewrite', 'place', '--to', 'dual-publish', '--write', ...answers);

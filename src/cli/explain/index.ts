@@ -8,7 +8,7 @@ import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, isProject, openContext, type CommandContext } from '../context.js';
 import type { ExplainOptions } from '../options.js';
 import { createPreview, type PreviewOf } from './preview.js';
-import { findRule, ruleIds } from './rules.js';
+import { findQuestionKind, findRule, ruleIds, type ExplainedRule } from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
 import { progressPrinter } from '../progress-line.js';
@@ -18,18 +18,17 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { out, workspace } = context;
   const rule = findRule(options.subject);
-  if (rule) {
-    out.print(
-      options.format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : ruleText(rule, out.style),
-    );
-    return exitCode.ok;
-  }
+  if (rule) return printRule(context, options, rule);
+  const kind = findQuestionKind(options.subject);
+  if (kind && !isProject(workspace)) return printRule(context, options, kind);
   // A rule that is misspelt has nothing to do with the folder.
   if (!isProject(workspace) && nearestNames(options.subject, ruleIds()).length > 0)
     throw unknownSubject({ findings: [], safe: [], subscribers: [] }, options.subject);
   assertProject(context);
   assertServices(context);
   const analysis = await analyseProject(context);
+  // A function of the project can be called 'send' or 'order', too.
+  if (kind && !hasFunction(analysis.result, kind.id)) return printRule(context, options, kind);
   const subject = findSubject(analysis.result, options.subject);
   if (subject.findings.length > 0) out.progress('Planning and checking the rewrite…');
   const preview = await createPreview(
@@ -40,7 +39,18 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   );
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
   else printSubject(subject, { context, preview, result: analysis.result });
+  if (kind && options.format !== 'json') out.print(`\n${ruleText(kind, out.style)}`);
   return exitCode.ok;
+}
+
+function printRule({ out }: CommandContext, { format }: ExplainOptions, rule: ExplainedRule): ExitCode {
+  out.print(format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : ruleText(rule, out.style));
+  return exitCode.ok;
+}
+
+function hasFunction({ findings, safe, subscribers }: ScanResult, name: string): boolean {
+  const handlers = [...findings, ...safe].flatMap(({ handler }) => handler ?? []);
+  return [...handlers, ...subscribers].some((each) => each.name.split('.').at(-1) === name);
 }
 
 function toJson({ findings, safe, subscribers }: Subject, preview: PreviewOf): object {

@@ -2,6 +2,7 @@ import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { gateReasons } from '../../plan/reasons.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
+import { questionKinds, type QuestionKind } from '../../rewrite/engine/questions/kinds.js';
 import { refusalReasons } from '../../rewrite/engine/reasons.js';
 import { mongodbRules } from '../../schema/mongodb/check.js';
 import { readRulePage } from '../../schema/rule-page.js';
@@ -11,18 +12,28 @@ import { schemaRules } from '../../schema/rules.js';
 export interface ExplainedRule {
   readonly id: string;
   readonly group:
-    'finding' | 'safe publish' | 'stage' | 'refusal of a rewrite' | 'gate that is not met' | 'rule of check';
+    'finding' | 'safe publish' | 'stage' | 'refusal of a rewrite' | 'gate that is not met' | 'rule of check' | 'question of a rewrite';
   readonly text: string;
   readonly pain: string | null;
   readonly cure: string | null;
+  /** The kind of question that has this id. A refusal can have the same one. */
+  readonly question?: QuestionKind;
 }
 
 /** Looks an id up among findings, reasons for a safe publish, stages and refusals. */
 export function findRule(id: string): ExplainedRule | null {
   const paged = pagedRules.find((rule) => rule.id === id);
-  if (paged === undefined) return allRules().find((rule) => rule.id === id) ?? null;
+  if (paged === undefined) {
+const rule = allRules().find((each) => each.id === id);
+return rule === undefined ? null : { ...rule, ...(questionKinds.has(id) ? { question: questionKinds.get(id) } : {}) };
+}
   const { problem, solution } = readRulePage(id, paged.room);
   return { id, group: 'rule of check', text: `${paged.title}.`, pain: indented(problem), cure: indented(solution) };
+}
+
+export function findQuestionKind(id: string): ExplainedRule | null {
+  const question = questionKinds.get(id);
+  return question === undefined ? null : { id, group: 'question of a rewrite', text: question.about, pain: null, cure: null, question };
 }
 
 export function ruleIds(): readonly string[] {

@@ -3,7 +3,7 @@ import { shellWord } from '../../core/invocation.js';
 import { findingSentence } from '../../report/annotation.js';
 import { describeSafe, findingRules, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
-import { questionLines } from '../rewrite/answers.js';
+import { decisionLines } from '../rewrite/question-lines.js';
 import type { Preview } from './preview.js';
 import type { ExplainedRule } from './rules.js';
 
@@ -41,10 +41,14 @@ export function findingText(finding: Finding, { style, rewrite, subject }: Findi
   ].join('\n\n');
 }
 
-export function ruleText({ id, group, text, pain, cure }: ExplainedRule, style: TextStyle): string {
+export function ruleText({ id, group, text, pain, cure, question }: ExplainedRule, style: TextStyle): string {
   const parts = [`${style.bold(id)}  ${style.dim(group)}`, text];
   if (pain !== null) parts.push(section('Why it hurts', [pain], style));
   if (cure !== null) parts.push(section('What to do', [cure], style));
+  if (question !== undefined) {
+    if (group !== 'question of a rewrite') parts.push(section('As a question', [question.about], style));
+    parts.push(section('Example', question.example, style), section('Choices', [question.choices.join(', ')], style));
+  }
   return parts.join('\n\n');
 }
 
@@ -97,9 +101,9 @@ function rewriteSection({ stage }: Finding, { rewrite, subject, style }: Finding
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const command = `outboxify rewrite ${shellWord(subject)} --to ${next}`;
   const reasons = rewrite.reasons.map(({ code, message }) => `${code}: ${printable(message)}`);
-  const questions = (rewrite.questions ?? []).flatMap(questionLines).map(printable);
+  const questions = decisionLines(rewrite.questions).map(printable);
   if (!rewrite.possible && reasons.length === 0) return section(`What '${command}' asks`, questions, style);
-  if (!rewrite.possible) return section(`Why '${command}' can't do it`, [...reasons, ...questions], style);
+  if (!rewrite.possible) return section(`Why '${command}' can't do it`, reasons, style);
   const lines = [`'${command}' prints this patch once it is proved, and writes it with --write.`, ...reasons];
   return [
     section('What the rewrite would do', lines, style),

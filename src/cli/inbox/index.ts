@@ -15,7 +15,7 @@ import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { InboxOptions } from '../options.js';
 import { assertSelection, runAll } from '../rewrite/all.js';
-import { assertAnswersFit, parseAnswers } from '../rewrite/answers.js';
+import { parseAnswers, prepareAnswered } from '../rewrite/answers.js';
 import { nameAndOptions, runJob, undoChange } from '../rewrite/change.js';
 import { asIntegrationJob, integrationStages } from '../rewrite/integration-events.js';
 import type { Analysed, Job } from '../rewrite/job.js';
@@ -80,11 +80,14 @@ function withoutInbox({ handlers, subscribers }: ProjectFacts): readonly Subscri
 interface Request {
   readonly options: InboxOptions;
   readonly answers: Readonly<Record<string, string>>;
+  /** The answers of an earlier attempt. On another branch, some of its risks may be settled, which changes their list's id. */
+  readonly accepted?: Readonly<Record<string, string>>;
 }
 
 function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, request: Request): Job {
   const { workspace, config } = context;
   const { options, answers } = request;
+  let { accepted = {} } = request;
   const { idempotent } = options;
   const { file, destination } = subscriber;
   const name = subscriberSubject(subscriber, analysis.result.subscribers);
@@ -109,9 +112,11 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     about: { name: subscriber.name, file, destination, stage: 'inbox', id },
     subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
     async prepare(onProgress) {
-      const wishes = { answers, ...(idempotent === undefined ? {} : { idempotent }) };
-      const prepared = await prepareInboxOnce({ workspace, config, analysis, onProgress }, subscriber, wishes);
-      assertAnswersFit(answers, prepared, options);
+      const prepared = await prepareAnswered(answers, options, (all) => {
+        accepted = { ...accepted, ...all };
+        const wishes = { answers: accepted, ...(idempotent === undefined ? {} : { idempotent }) };
+        return prepareInboxOnce({ workspace, config, analysis, onProgress }, subscriber, wishes);
+      });
       if (
         prepared.changes.length === 0 ||
         idempotent !== undefined ||
@@ -136,7 +141,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     },
     again(project) {
       const same = alikeIn(project.analysis)[alikeIn(analysis).indexOf(subscriber)];
-      return same === undefined ? null : subscriberJob(project, same, request);
+      return same === undefined ? null : subscriberJob(project, same, { ...request, accepted });
     },
   };
   return isPhp(file) && bearsCopies(subscriber) ? asIntegrationJob(workspace, 'inbox', job) : job;

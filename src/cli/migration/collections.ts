@@ -19,6 +19,7 @@ import type { MigrationOptions } from '../options.js';
 import { codeBeside, inTheWay, withNewNames } from './code.js';
 import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { composesReplicaSet } from '../../workspace/compose.js';
 import { hasTableCode } from '../../templates/table-code.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
@@ -56,6 +57,11 @@ export function assertForCollections(options: MigrationOptions): void {
     hint: "Leave it out; '--table', '--index', '--key', '--two-columns' and '--name' work.",
   });
 }
+
+const needsReplicaSet: Reason = {
+  code: 'replica-set',
+  message: "MongoDB has to be a replica set or a sharded cluster, in every environment: on a standalone server, every rewritten handler fails. 'outboxify check --db' tests it.",
+};
 
 const severalDatabases: Reason = {
   code: 'several-databases',
@@ -116,6 +122,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
     changes: changes.filter(isNew),
     followUps: [
       ...(other === undefined || changes.length === 0 ? [] : [severalDatabases]),
+      ...(isThere || composesReplicaSet(workspace) ? [] : [needsReplicaSet]),
       ...('code' in code ? [code] : []),
     ],
     command:

@@ -1,9 +1,10 @@
-import type { Question, Reason } from '../../core/outcome.js';
+import type { Question, Reason, RiskList } from '../../core/outcome.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
 import type { Ui } from '../ui.js';
-import { questionLines } from './answers.js';
+import { isRisk, listRisks } from '../../rewrite/engine/risks.js';
+import { IF_NONE_FITS, questionLines, riskListLines } from './question-lines.js';
 import type { Delivered } from './stack.js';
 
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
@@ -18,6 +19,7 @@ export interface Row {
   readonly url?: string | undefined;
   readonly reasons?: readonly Reason[];
   readonly questions?: readonly Question[];
+  readonly risks?: RiskList | undefined;
   readonly notes?: readonly string[];
 }
 
@@ -27,7 +29,7 @@ export function toRow(name: string, { outcome, notes, branch, stackedOn, url }: 
     return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
   return reasons.length === 0
-    ? { name, status: 'asks', stackedOn, questions: outcome.questions ?? [] }
+    ? { name, status: 'asks', stackedOn, questions: outcome.questions ?? [], risks: listRisks(outcome.questions) }
     : { name, status: 'refused', reasons };
 }
 
@@ -47,7 +49,12 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     return;
   }
   const questions = new Map(rows.flatMap((row) => row.questions ?? []).map((question) => [question.id, question]));
-  for (const question of questions.values()) out.print(`${questionLines(question).join('\n')}\n`);
+  for (const question of questions.values()) if (!isRisk(question)) out.print(`${questionLines(question).join('\n')}\n`);
+  for (const risks of new Map(rows.flatMap((row) => row.risks ?? []).map((list) => [list.id, list])).values()) {
+    const names = rows.filter((row) => row.risks?.id === risks.id).map(({ name }) => name);
+    out.print(`${riskListLines(risks, names.join(', ')).join('\n')}\n`);
+  }
+  if (questions.size > 0) out.print(`${IF_NONE_FITS}\n`);
   // Each commit holds what changes in behaviour; these concern the person at the terminal.
   const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
   if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
@@ -69,14 +76,15 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
 
 const forTerminal = /^(?:No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
 
-function details({ status, branch, stackedOn, url, reasons = [], questions = [], notes = [] }: Row): string {
+function details({ status, branch, stackedOn, url, reasons = [], questions = [], risks, notes = [] }: Row): string {
   const [reason] = reasons;
   if (reason !== undefined) return `${reason.message}${reasons.length > 1 ? ` (and ${reasons.length - 1} more)` : ''}`;
   const parts = [
     branch,
     stackedOn === undefined ? undefined : `on top of ${stackedOn}`,
     url,
-    ...questions.map(({ id }) => `needs --answer ${id}=…`),
+    ...questions.filter((each) => !isRisk(each)).map(({ id }) => `needs --answer ${id}=…`),
+    risks === undefined ? undefined : `needs --accept ${risks.id}`,
     ...(status === 'in-flight' ? notes : []),
   ];
   return parts.filter((part) => part !== undefined).join(', ');

@@ -1,7 +1,7 @@
 import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
-import { shellWord } from '../../core/invocation.js';
-import type { Question } from '../../core/outcome.js';
+import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
+import { answersAccepting, listRisks } from '../../rewrite/engine/risks.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { keepAnswerApart, readKeptAnswers } from '../../workspace/answers.js';
 import type { Change } from '../../workspace/sink.js';
@@ -23,32 +23,64 @@ export function parseAnswers(given: readonly string[] = []): Answers {
   );
 }
 
-/** Questions that 0.2.0 asked where this version can tell by itself. A script may still answer them. */
-const MAY_BE_SETTLED = /^(?:database|conflict|kysely-object|extension|throw|wiring|external):/;
+/** Questions that earlier releases asked where this one can tell by itself. A script may still answer them. */
+const MAY_BE_SETTLED =
+  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit):/;
+
+interface AnswerFlags {
+  readonly all?: boolean;
+  readonly accept?: readonly string[];
+}
+
+/** Prepares a rewrite with the given answers, and with those of each list of risks that `--accept` names. */
+export async function prepareAnswered(
+  given: Answers,
+  { all = false, accept = [] }: AnswerFlags,
+  prepare: (answers: Answers) => Promise<Prepared>,
+): Promise<Prepared> {
+  const unused = new Set(accept);
+  let answers = given;
+  for (;;) {
+    const prepared = await prepare(answers);
+    assertAnswersFit(given, prepared, all);
+    const risks = listRisks(prepared.questions);
+    if (risks === undefined) return all ? prepared : noteUnused(given, prepared);
+    if (!unused.delete(risks.id)) {
+      const [stale] = all ? [] : unused;
+      if (stale === undefined) return prepared;
+      throw new UsageError(`'${stale}' is not the id of this rewrite's risks. They may have changed.`, {
+        code: 'answer-invalid',
+        hint: 'Run the command without that --accept, and read the list again.',
+      });
+    }
+    answers = { ...answers, ...answersAccepting(risks) };
+  }
+}
 
 /** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
-export function assertAnswersFit(
-  given: Answers,
-  { questions = [], answers = {}, reasons }: Prepared,
-  { all }: { readonly all?: boolean } = {},
-): void {
+function assertAnswersFit(given: Answers, { questions = [], answers = {}, reasons }: Prepared, isForAll: boolean): void {
   // No answer can lift a refusal, which says more than the list of choices would.
   if (reasons.some(({ code }) => code !== 'unanswered')) return;
   for (const [id, value] of Object.entries(given)) {
     const open = questions.find((question) => question.id === id);
-    if (open === undefined && (all === true || reasons.length > 0 || Object.hasOwn(answers, id))) continue;
-    if (open === undefined && MAY_BE_SETTLED.test(id)) continue;
-    throw new UsageError(
-      open === undefined ? `This rewrite has no question '${id}'.` : `'${value}' is not a choice of '${id}'.`,
-      {
+    if (open === undefined && Object.hasOwn(answers, id)) continue;
+    const choices = open?.choices.map((choice) => choice.value) ?? questionKinds.get(kindOf(id))?.choices;
+    if (choices?.includes(value) === false)
+      throw new UsageError(`'${value}' is not a choice of '${id}'.`, {
         code: 'answer-invalid',
-        hint:
-          open === undefined
-            ? 'Leave that answer out.'
-            : `Choose ${open.choices.map((choice) => `'${choice.value}'`).join(' or ')}.`,
-      },
-    );
+        hint: `Choose ${choices.map((choice) => `'${choice}'`).join(' or ')}.`,
+      });
+    if (!isForAll && reasons.length === 0 && !MAY_BE_SETTLED.test(id))
+      throw new UsageError(`This rewrite has no question '${id}'.`, { code: 'answer-invalid', hint: 'Leave that answer out.' });
   }
+}
+
+/** An answer with a mistyped id would otherwise leave a default in place, and nobody would notice. */
+function noteUnused(given: Answers, prepared: Prepared): Prepared {
+  const notes = Object.entries(given)
+    .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
+    .map(([id, value]) => `Answer ${id}=${value} was not used: this rewrite does not offer that choice.`);
+  return { ...prepared, followUps: [...prepared.followUps, ...notes] };
 }
 
 /** Returns the changes that keep new answers: in the configuration, or in files of their own for a branch. */
@@ -72,12 +104,4 @@ export function keepAnswers(
     before ?? '{\n  "schemaVersion": 1\n}\n',
   );
   return [{ file: configFile, before, after }, ...apart];
-}
-
-export function questionLines({ id, text, choices }: Question): readonly string[] {
-  return [
-    `Question: ${text}`,
-    ...choices.flatMap((choice) => [`  --answer ${shellWord(`${id}=${choice.value}`)}`, `      ${choice.text}`]),
-    '  If no choice is true, leave the question unanswered and change the handler by hand.',
-  ];
 }

@@ -11,7 +11,8 @@ import { applyChanges, startsBranch } from '../git/save.js';
 import { undoSummary } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
 import { recordSupportFiles } from '../update/support-files.js';
-import { questionLines } from './answers.js';
+import { listRisks } from '../../rewrite/engine/risks.js';
+import { decisionLines } from './question-lines.js';
 import { draftOf, typeNotes } from './draft.js';
 import type { Job } from './job.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
@@ -95,6 +96,7 @@ function report(
           outcome: outcome.outcome,
           reasons: outcome.reasons,
           questions: outcome.questions,
+ risks: listRisks(outcome.questions),
           snippet: outcome.snippet,
           files: outcome.files,
           patch: outcome.patch,
@@ -108,12 +110,12 @@ function report(
   }
   for (const { code: id, message } of outcome.reasons)
     if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
-  for (const line of (outcome.questions ?? []).flatMap(questionLines)) out.print(line);
+  for (const line of decisionLines(outcome.questions)) out.print(line);
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   if (outcome.outcome === 'written') for (const { path, change } of outcome.files) out.print(`${change} ${path}`);
   const summary = outcome.outcome === 'dry-run' ? previewSummary(outcome) : null;
-  for (const note of summary === null ? notes : [summary, ...notes]) out.note(note);
+  for (const note of summary === null ? notes : [summary, ...notes]) out.note(note.replace(' To change that: ', '\n  To change that: '));
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

@@ -4,7 +4,6 @@ import type { Finding } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
 import { handlerSubject, isFindingAt } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
-import { eventOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -15,12 +14,12 @@ import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
 import { assertSelection, runAll } from './all.js';
-import { assertAnswersFit, parseAnswers } from './answers.js';
+import { parseAnswers, prepareAnswered } from './answers.js';
 import { nameAndOptions, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
-import { handlerSections } from './sections.js';
+import { eventLabel, handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 import { prepareRewriteOnce } from './prepare.js';
 
@@ -91,10 +90,13 @@ interface Request {
   readonly options: RewriteOptions;
   readonly to: RewriteStage;
   readonly answers: Readonly<Record<string, string>>;
+  /** The answers of an earlier attempt. On another branch, some of its risks may be settled, which changes their list's id. */
+  readonly accepted?: Readonly<Record<string, string>>;
 }
 
 function handlerJob({ context, analysis }: Analysed, finding: Finding, request: Request): Job {
   const { options, to, answers } = request;
+  let { accepted = {} } = request;
   const { workspace, config } = context;
   const { handler, id } = finding;
   const findings = findingsOfHandler(analysis, finding) ?? [finding];
@@ -109,21 +111,17 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     label: name === id ? handler.name : name,
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
-    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventOf).join(', ')})`,
+    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventLabel).join(', ')})`,
     async prepare(onProgress) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
-      const prepared =
-        closed.length > 0
-          ? refusedBy(closed)
-          : await prepareRewriteOnce({ workspace, config, analysis, onProgress }, findings, to, {
-              ...options,
-              answers,
-              gate: [],
-            });
-      assertAnswersFit(answers, prepared, options);
-      return prepared;
+      if (closed.length > 0) return refusedBy(closed);
+      return prepareAnswered(answers, options, (all) => {
+        accepted = { ...accepted, ...all };
+        const wishes = { ...options, answers: accepted, gate: [] };
+        return prepareRewriteOnce({ workspace, config, analysis, onProgress }, findings, to, wishes);
+      });
     },
     sections(prepared, quote) {
       const facts = projectFacts(context, analysis);
@@ -138,7 +136,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     },
     again(project) {
       const same = project.analysis.result.findings.find((each) => each.id === id);
-      return same === undefined ? null : handlerJob(project, same, request);
+      return same === undefined ? null : handlerJob(project, same, { ...request, accepted });
     },
   };
   return options.integrationEvent === true && finding.stage === to ? asIntegrationJob(workspace, 'rewrite', job) : job;

@@ -1,8 +1,8 @@
-import type { Finding, Subscriber } from '../../core/finding.js';
+import { findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { TableFacts } from '../../plan/facts.js';
-import { eventOf } from '../../plan/handlers.js';
 import type { Prepared } from '../../rewrite/execute.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import type { Quote, Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
@@ -21,9 +21,17 @@ export interface HandlerChange {
   readonly hasRelay: boolean;
 }
 
+/** Names a message by its bus where only the run time knows its name. */
+export function eventLabel({ publish }: Finding): string {
+  return findEventName(publish) ?? `its ${publish.bus} message`;
+}
+
+const GAINS_ID =
+  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
+
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
-  const events = [...new Set(findings.map(eventOf))].map(quote).join(', ');
+  const events = [...new Set(findings.map(eventLabel))].map(quote).join(', ');
   const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
@@ -32,7 +40,8 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     : to === 'dual-publish'
       ? {
           changes: [
-            `${handler} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,
+            `${handler} stores ${events} in the outbox, in the same transaction as its write.`,
+...(findings.some((each) => isPhp(each.handler.file)) ? [] : [GAINS_ID]),
             change.hasRelay
               ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
               : 'It still publishes directly. A stored event is delivered only once the relay runs.',
@@ -57,6 +66,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
       ]),
     },
     { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote, 'change')] },
+    defaults(prepared, quote),
     decisions(prepared, quote, force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
@@ -72,6 +82,7 @@ export function integrationSections(
   const first = followUps(prepared, quote, 'deploy');
   return [
     { title: 'What changes', lines: followUps(prepared, quote, 'change') },
+    defaults(prepared, quote),
     decisions(prepared, quote, undefined),
     { title: 'Deploy first', lines: first.length > 0 ? first : ['Nothing.'] },
     rollBack(
@@ -83,7 +94,7 @@ export function integrationSections(
 }
 
 function risk(finding: Finding, quote: Quote): string {
-  const [handler, event] = [quote(finding.handler.name), quote(eventOf(finding))];
+  const [handler, event] = [quote(finding.handler.name), quote(eventLabel(finding))];
   if (finding.kind === 'phantom-event')
     return `${handler} publishes ${event} before its write is committed. If the write fails, subscribers act on something that never happened.`;
   return finding.stage === 'legacy'
@@ -132,6 +143,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
         ...followUps(prepared, quote, 'change'),
       ],
     },
+    defaults(prepared, quote),
     decisions(prepared, quote, undefined),
     {
       title: 'Deploy first',
@@ -150,9 +162,12 @@ function tableLine(role: string, { service, table }: Pick<HandlerChange, 'servic
   return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, this code fails.`;
 }
 
-type Topic = 'change' | 'answer' | 'deploy';
+const DEFAULT = 'Default: ';
+
+type Topic = 'change' | 'default' | 'answer' | 'deploy';
 
 function topicOf(note: string): Topic {
+  if (note.startsWith(DEFAULT)) return 'default';
   return note.startsWith('Answer ') ? 'answer' : note.startsWith('Before this goes live') ? 'deploy' : 'change';
 }
 
@@ -160,7 +175,13 @@ function topicOf(note: string): Topic {
 function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
   return notes
     .filter((note) => topicOf(note) === topic)
-    .map((note) => note.replace(/\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\//.test(word) ? quote(word) : word)));
+    .map((note) => note.replace(/(?:--answer )?\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\/|^--answer /.test(word) ? quote(word) : word)));
+}
+
+/** What the rewrite has decided without a question. */
+function defaults(prepared: Prepared, quote: Quote): Section {
+  const lines = followUps(prepared, quote, 'default').map((note) => note.slice(DEFAULT.length));
+  return { title: 'Defaults taken', lines };
 }
 
 function decisions(prepared: Prepared, quote: Quote, force: string | undefined): Section {

@@ -27,7 +27,8 @@ export class Verdict {
   readonly answered: Record<string, string> = {};
   readonly notes = new Notes();
 
-  constructor(private readonly answers: Readonly<Record<string, string>>) {}
+  /** A form that shows no notes must not take defaults: its owner would never hear of them. */
+  constructor(private readonly answers: Readonly<Record<string, string>>, private readonly options = { takesDefaults: true }) {}
 
   refuse(code: RefusalCode, message: string): void {
     if (!this.reasons.some((reason) => reason.message === message)) this.reasons.push({ code, message });
@@ -56,7 +57,7 @@ export class Verdict {
   /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
   assume(question: Decision, value: string, note: string): string {
     const { id, choices } = question;
-    if (this.answers[id] !== undefined) return this.decide(question);
+    if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
     this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
     return value;
@@ -64,7 +65,7 @@ export class Verdict {
 
   /** Takes a fact about the deployed service for granted, and lists it among what has to be in place first. */
   require(question: Decision, condition: string): void {
-    if (this.answers[question.id] !== undefined) this.decide(question);
+    if (this.answers[question.id] !== undefined || !this.options.takesDefaults) this.decide(question);
     else this.notes.add(`Before this goes live, ${condition}`);
   }
 }

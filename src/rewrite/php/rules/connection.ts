@@ -4,7 +4,8 @@ import { findKernels } from '../../../frontends/symfony/kernels.js';
 import { constantReader } from '../../../frontends/symfony/php/constants.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { oncePerService, type PhpCode } from '../trace/code.js';
-import { ask, type ScopePlan } from './plan-state.js';
+import { questionId } from '../../engine/verdict.js';
+import type { ScopePlan } from './plan-state.js';
 import { describe, nameOf, parametersOf, type Located } from '../source/nodes.js';
 import { classAround, declaredClass, findMethod } from '../source/project.js';
 import { isWrite, levelsOf, type Step } from '../trace/steps.js';
@@ -18,10 +19,13 @@ export function checkConnection(plan: ScopePlan): void {
   const writes = plan.steps.filter(isWrite);
   const hasOtherMiddleware = [...messenger.transactionManagers.values()].some((name) => name !== entityManagers[0]);
   const doubtful = writes.find((write) => mayUseOther(code, write));
+  const own = questionId('database', plan.subject.file, plan.subject.name);
+  // One answer serves every handler that reaches the same write. An answer for this handler alone comes first.
+  const isShared = doubtful !== undefined && doubtful.file.path !== plan.subject.file && plan.verdict.answerTo(own) === undefined
+    && writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
   if (doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code)))
-    ask(
-      plan,
-      ['database'],
+    plan.verdict.ask(
+ isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
       `The service has several Doctrine connections or entity managers. Does ${doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)} use the default entity manager, or its connection?`,
       [
         {

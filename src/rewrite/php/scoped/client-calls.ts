@@ -150,5 +150,5 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
 
 export const DUPLICATES = {
   value: 'yes',
-  text: 'From the cut-over until outbox-only, each message arrives twice, and after that whenever the relay retries. No inbox can skip the copy, so its consumer repeats the work: a second payment, a second mail.',
+  text: 'From the cut-over until outbox-only, each message arrives twice, and after that whenever the relay retries. No inbox can skip the copy, so its consumer repeats the work.',
 };

@@ -157,7 +157,7 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
     // A function without arguments that only returns options stands for those.
-    const results = ts.isCallExpression(node) && all.length === 0 ? calledBy(code, node).flatMap(resultsOf) : [];
+    const results = ts.isCallExpression(node) && all.length === 0 ? calledBy(code, node).filter(isFunctionNode).flatMap(resultsOf) : [];
     if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression)) return ofAll(results);
     return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
   }

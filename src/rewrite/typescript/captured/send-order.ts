@@ -46,7 +46,7 @@ export function askForLaterWrite(
     ],
   };
   // Without an earlier write, a failed send has so far left nothing behind.
-  const isFirstWrite = !followsWrite(state, step, (each) => !later.includes(each));
+  const isFirstWrite = !followsWrite(state, step, (each) => later.every((other) => other !== each));
   if (record !== undefined || isFirstWrite || uses?.ids[0] !== undefined) state.verdict.decide(question);
   else
     state.verdict.assume(

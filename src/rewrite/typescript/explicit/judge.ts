@@ -64,7 +64,7 @@ const REFUSAL_OF_QUESTION: Readonly<Record<string, RefusalCode>> = {
 export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn = subject.fn): PlanState {
   const { kind, file, name, findings } = subject;
   const code = new Code(subject.context);
-  const verdict = new Verdict({});
+  const verdict = new Verdict({}, { takesDefaults: false });
   const tracer = new Tracer(code, findings, verdict, kind === 'subscriber');
   const steps = tracer.trace({ parent: null, site: null, kind: 'root', fn, statements });
   const edits: SpanEdits = {
@@ -173,7 +173,7 @@ function guardPlainStep(code: Code, step: Step): void {
 
 /** This form runs in the transaction that TypeORM gives it, so also beside an ambient one, and on SQLite. */
 function judgeService(state: PlanState, ignored: readonly RefusalCode[]): void {
-  const verdict = new Verdict({});
+  const verdict = new Verdict({}, { takesDefaults: false });
   const isServer = (state.code.context.service.database ?? 'sqlite') !== 'sqlite';
   checkService({ ...state, verdict });
   enforce(verdict, [...ignored, 'transaction-handed-in', ...(isServer ? [] : ['database-unsupported'])]);

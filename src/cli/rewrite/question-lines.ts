@@ -1,0 +1,37 @@
+import { shellWord } from '../../core/invocation.js';
+import type { Question, RiskList } from '../../core/outcome.js';
+import { isRisk, listRisks, riskLines } from '../../rewrite/engine/risks.js';
+
+export const IF_NONE_FITS =
+  "If no choice is true, leave the question unanswered and change the handler by hand. 'outboxify explain <kind>' gives an example.";
+
+/** Returns what the terminal shows of one rewrite's questions and risks. */
+export function decisionLines(questions: readonly Question[] = []): readonly string[] {
+  if (questions.length === 0) return [];
+  const risks = listRisks(questions);
+  return [
+    ...questions.filter((each) => !isRisk(each)).flatMap(questionLines),
+    ...(risks === undefined ? [] : riskListLines(risks, 'this rewrite')),
+    IF_NONE_FITS,
+  ];
+}
+
+export function questionLines({ id, text, choices, recommended }: Question): readonly string[] {
+  return [
+    `Question: ${text}`,
+    ...choices.flatMap((choice) => [
+      `  --answer ${shellWord(`${id}=${choice.value}`)}`,
+      `      ${choice.text}`,
+      ...(choice.value === recommended?.value ? [`      Recommended: ${recommended.reason}`] : []),
+    ]),
+  ];
+}
+
+export function riskListLines(risks: RiskList, subject: string): readonly string[] {
+  const isOne = risks.items.length === 1;
+  return [
+    isOne ? `Risk of ${subject}:` : `Risks of ${subject}, worst first:`,
+    ...riskLines(risks),
+    `  To say yes${isOne ? '' : ' to all of them'}: --accept ${risks.id}`,
+  ];
+}

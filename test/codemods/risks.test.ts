@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { kafka, project, script } from './publish-kit.js';
+
+const send = "await tell('lent', { id });";
+const count = "flag = await db('loans').count();";
+const mark = "await db('loans').where({ id }).update({ isSent: true });";
+const check = "if (flag) throw new Error('late');";
+const lend = ['rewrite', 'lend', '--to', 'dual-publish'];
+const library = (handlers: Record<string, string>) => project(script(kafka, handlers), ['kafkajs']);
+
+test('a list of risks is accepted by its id, until it changes', async () => {
+  const { cwd, run, read, write, rewrite, stages } = await library({ lend: count + send + mark, renew: count + send });
+  const { risks, questions } = await rewrite('lend');
+  expect(risks.items.map(({ value }) => value)).toEqual(['miss', 'commit-first']);
+  expect(questions).toHaveLength(2);
+  expect((await outboxify(lend, { cwd })).stdout).toContain(`--accept ${risks.id}`);
+  const { results } = await run('rewrite', '--all', '--accept', risks.id);
+  expect(results.map(({ name, status }) => `${name} ${status}`).sort()).toEqual(['lend ready', 'renew asks']);
+
+  const source = read('src/loans.js');
+  write('src/loans.js', source.replace(count, ''));
+  expect((await outboxify([...lend, '--accept', risks.id], { cwd })).code).toBe(2);
+  write('src/loans.js', `\n\n${source}`);
+  await rewrite('lend', '--accept', risks.id);
+  expect(await stages()).toContain('lend dual-publish');
+  expect(Object.values(JSON.parse(read('outboxify.json')).answers).sort()).toEqual(['commit-first', 'miss']);
+});
+
+test('a value that is no choice is rejected, and an answer that is not used is named', async () => {
+  const { cwd, rewrite } = await library({ lend: check + send });
+  for (const id of ['throw:src/loans.js:lend', 'throw:src/loans.js:other']) {
+    const { code, stderr } = await outboxify([...lend, '--answer', `${id}=undo`], { cwd });
+    expect(code).toBe(2);
+    expect(stderr).toContain("'roll-back'");
+  }
+  const { outcome, notes } = await rewrite('lend', '--answer', 'deadlock:src/loans.js:lend=fail');
+  expect(outcome).toBe('written');
+  expect(notes.join()).toContain('was not used');
+});
+
+test('a scope that keeps its work retries, unless a catch can hide the deadlock', async () => {
+  const swap = "await db('books').where({ id }).update({ a: 1 }); await db('books').where({ id: flag }).update({ a: 2 });";
+  const { obstacles } = await library({
+    lend: swap + check + send,
+    renew: `try { ${swap} } catch { throw new Error('failed'); } ${check}${send}`,
+  });
+  expect(await obstacles()).toEqual({ lend: '', renew: 'deadlock' });
+});
+
+test('explain knows a kind of question, and still finds a handler of that name', async () => {
+  const { run } = await library({ order: send });
+  expect((await run('explain', 'deadlock')).rule.question.choices).toEqual(['fail']);
+  expect((await run('explain', 'hook')).rule.question.choices).toContain('before-commit');
+  expect((await run('explain', 'order')).findings).toHaveLength(1);
+});
