@@ -97,7 +97,9 @@ async function measure(copy, repository) {
     mkdirSync(values.patches, { recursive: true });
     const name = `${repository} ${key}`.replace(/[^\w.-]+/g, '_');
     writeFileSync(path.join(values.patches, `${name}.patch`), toPatch(result.changes));
-    const questions = result.asked.map(({ id, text, choices }) => `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`);
+    const questions = result.asked.map(
+      ({ id, text, choices }) => `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`,
+    );
     writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps].join('\n')}\n`);
   }
   return attempts;
@@ -125,11 +127,25 @@ function draw(findings) {
 async function attempt(input, finding, answers, asked = []) {
   if (finding === undefined) return { outcome: 'refused', codes: ['lost-by-set-up'], detail: '', changes: [] };
   const findings = findingsOfHandler(input.analysis, finding);
-  const { changes, reasons, followUps, questions = [] } = await prepareRewrite(input, findings, 'dual-publish', { answers });
+  const {
+    changes,
+    reasons,
+    followUps,
+    questions = [],
+  } = await prepareRewrite(input, findings, 'dual-publish', { answers });
   const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
   if (changes.length > 0)
-    return { outcome: kinds.length === 0 ? 'automatic' : 'asks', codes: [], detail: kinds.join(' '), changes, asked, followUps };
-  const firm = [...new Map(reasons.filter(({ code }) => code !== 'unanswered').map((each) => [each.code, each])).values()];
+    return {
+      outcome: kinds.length === 0 ? 'automatic' : 'asks',
+      codes: [],
+      detail: kinds.join(' '),
+      changes,
+      asked,
+      followUps,
+    };
+  const firm = [
+    ...new Map(reasons.filter(({ code }) => code !== 'unanswered').map((each) => [each.code, each])).values(),
+  ];
   if (firm.length > 0 || questions.every(({ id }) => id in answers)) {
     const detail = firm.map(({ code, message }) => `${code}: ${message}`).join('\t');
     return { outcome: 'refused', codes: firm.map(({ code }) => code), detail, changes };

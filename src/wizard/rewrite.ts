@@ -62,7 +62,10 @@ async function askToAccept({ asker, print }: Session, risks: RiskList): Promise<
   print(['', isOne ? 'Risk:' : 'Risks, worst first:', ...riskLines(risks).map(printable)].join('\n'));
   const answer = await asker.choose({
     message: isOne ? 'Accept this risk?' : 'Accept these risks?',
-    choices: [{ value: 'no', label: 'Leave it for now' }, { value: 'yes', label: 'Yes' }],
+    choices: [
+      { value: 'no', label: 'Leave it for now' },
+      { value: 'yes', label: 'Yes' },
+    ],
   });
   return answer === 'yes';
 }

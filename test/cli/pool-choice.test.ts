@@ -81,11 +81,13 @@ describe('of several pools', () => {
     expect(await withPools(`${east}\n${west}`, orders).questions()).toContain('database');
   });
 
-  it('one that only its name speaks for is joined, with a question', async () => {
+  it('one that only its name speaks for is joined, and holds up no handler', async () => {
     const orders = handler("import type { Pool } from 'pg';", '', 'place', 'id: string, east: Pool');
-    const { joins, questions } = withPools(`export const db = new Pool();\n${west}`, orders);
+    const { joins, questions, run } = withPools(`export const db = new Pool();\n${west}`, orders);
     expect(joins()).toEqual([expect.stringContaining('db = joinPool(')]);
-    expect(await questions()).toEqual(['database']);
+    expect(await questions()).toBeNull();
+    await run('migration', 'outbox', '--write');
+    expect((await run('rewrite', 'place', '--to', 'dual-publish')).notes.join()).toContain('use the joined pool');
   });
 
   it('a query is a question if the owner has joined another one', async () => {

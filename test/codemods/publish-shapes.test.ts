@@ -258,5 +258,6 @@ function connect(url) {
 const redis = connect(process.env.EVENTS);
 ${other}`;
   const files = script(head, { lend: "await redis.publish('loans', JSON.stringify({ id }));" });
-  expect(await (await project(files, ['ioredis'])).obstacles()).toEqual({ lend: expected });
+  const { notes } = await (await project(files, ['ioredis'])).rewrite('lend');
+  expect(/--answer (\w+)/.exec(notes.join())?.[1] ?? '').toBe(expected);
 });

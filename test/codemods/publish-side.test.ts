@@ -88,12 +88,21 @@ async function attempt(id) { try { await remind(id); return true; } catch (error
     script(head, {
       branch: `if (flag) await remind(id);\nelse { ${save} await remind(id); }`,
       ignored: `await attempt(id);\n${save}`,
+      unrelated: `await remind(id);\n${save}`,
+      marked: "await remind(id);\nawait db('loans').where({ id }).update({ isSent: true });",
       tested: `if (await attempt(id)) ${save}`,
       flagged: `try { await remind(id); flag = true; } catch (error) { console.error(error); }\nif (flag) ${save}`,
     }),
     ['bullmq'],
   );
-  expect(await obstacles()).toEqual({ branch: '', ignored: '', tested: 'order', flagged: 'order' });
+  expect(await obstacles()).toEqual({
+    branch: '',
+    ignored: '',
+    unrelated: '',
+    marked: 'order',
+    tested: 'order',
+    flagged: 'order',
+  });
 });
 
 test('a job may be removed before its replacement is added, but only ahead of the commit', async () => {

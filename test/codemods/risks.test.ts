@@ -40,7 +40,8 @@ test('a value that is no choice is rejected, and an answer that is not used is n
 });
 
 test('a scope that keeps its work retries, unless a catch can hide the deadlock', async () => {
-  const swap = "await db('books').where({ id }).update({ a: 1 }); await db('books').where({ id: flag }).update({ a: 2 });";
+  const swap =
+    "await db('books').where({ id }).update({ a: 1 }); await db('books').where({ id: flag }).update({ a: 2 });";
   const { obstacles } = await library({
     lend: swap + check + send,
     renew: `try { ${swap} } catch { throw new Error('failed'); } ${check}${send}`,
@@ -53,4 +54,18 @@ test('explain knows a kind of question, and still finds a handler of that name',
   expect((await run('explain', 'deadlock')).rule.question.choices).toEqual(['fail']);
   expect((await run('explain', 'hook')).rule.question.choices).toContain('before-commit');
   expect((await run('explain', 'order')).findings).toHaveLength(1);
+});
+
+test('a write that undoes another after a failed send is one risk', async () => {
+  const undo = "await db('loans').where({ id }).update({ status: 'failed' });";
+  const { obstacles } = await library({ lend: `try { ${send} } catch (error) { ${undo} throw error; }` });
+  expect(await obstacles()).toEqual({ lend: 'send' });
+});
+
+test('on MySQL, only a scope that reads is READ COMMITTED', async () => {
+  const files = script(kafka, { lend: send, renew: `flag = await db('books').first();${send}` });
+  files['src/db.js'] = files['src/db.js'].replace("'pg'", "'mysql2'");
+  const { rewrite } = await project(files, ['kafkajs', 'mysql2']);
+  const isSet = async (name: string) => (await rewrite(name)).notes.join().includes('READ COMMITTED');
+  expect([await isSet('lend'), await isSet('renew')]).toEqual([false, true]);
 });

@@ -231,7 +231,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     ownCommit: [ownCommit('order', 'console.error(error);'), 'commit'],
     marksSentLater: [
-      `(order) {\n${save}\n(async () => { await announce(order); await db('log').insert(order); })();\n}`,
+      `(order) {\n${save}\n(async () => { await announce(order); await db('sent').insert(order); })();\n}`,
       'order',
     ],
     marksSent: [`(order) {\nawait announce(order);\n${save}\n}`, 'order'],

@@ -26,8 +26,9 @@ const Line = model('Line', lineSchema);`,
 function verdictOf(orm, client, body, { top = '', form = 'captured' } = {}) {
   const workspace = memoryWorkspace({
     'package.json': JSON.stringify({ dependencies: { [orm]: '*', [client]: '*', amqplib: '*' } }),
-    'migrations/1.sql': 'CREATE TABLE orders (id int);\nCREATE TABLE lines (at timestamptz DEFAULT now(), parent int REFERENCES orders);\nCREATE TABLE visits (at timestamptz DEFAULT now());',
-'queries/latest.sql': 'SELECT * FROM lines ORDER BY at DESC',
+    'migrations/1.sql':
+      'CREATE TABLE orders (id int);\nCREATE TABLE lines (at timestamptz DEFAULT now(), parent int REFERENCES orders);\nCREATE TABLE visits (at timestamptz DEFAULT now());',
+    'queries/latest.sql': 'SELECT * FROM lines ORDER BY at DESC',
     'src/index.ts': `${setups[orm]}\nimport type { Channel } from 'amqplib';\ndeclare const channel: Channel;\n${top}
 export async function place(id: string, other: string, ids: string[]) {
 ${body}
@@ -63,7 +64,6 @@ const update = (id, table = 'orders', on = 'db') =>
 const insert = (table, on = 'db') => `await ${on}('${table}').insert({ id });`;
 const read = "await db('orders').where({ id }).first();";
 const search = "const all = await db('orders').where({ other });";
-const send = "await channel.sendToQueue('begun', Buffer.from(JSON.stringify({ id })));";
 const inOwn = (work) => `await db.transaction(async (trx) => { ${work} });`;
 
 test.each([
@@ -98,12 +98,14 @@ test.each([
   ['two rows that nothing orders by their time', 'pg', insert('visits') + insert('visits'), ''],
   ['a row without a foreign key and then an update', 'mysql2', insert('visits') + update('id'), ''],
   ['a new row and another', 'pg', `const [made] = ${insert('orders')}${update('made.id')}${update('other')}`, ''],
-  ['the parent of a new row and another', 'pg', `const [made] = ${insert('orders')}${update('made.parent')}${update('other')}`, 'deadlock?'],
+  [
+    'the parent of a new row and another',
+    'pg',
+    `const [made] = ${insert('orders')}${update('made.parent')}${update('other')}`,
+    'deadlock?',
+  ],
   ['a search that is only logged', 'pg', `${insert('orders')}${search} console.log(all);`, ''],
   ['a search that decides', 'pg', `${insert('orders')}${search} if (all.length > 1) id = other;`, 'visibility?'],
-  ['an unrelated write between publishes', 'pg', insert('orders') + send + insert('lines'), ''],
-  ['a record of a send', 'pg', `${insert('orders')}${send} await db('orders').where({ id }).update({ isSent: true });`, 'order?'],
-  ['a first write after a publish', 'pg', send + insert('lines'), 'order?'],
   ['two rows without a time', 'pg', insert('orders') + insert('orders'), ''],
   ['two reads', 'mysql2', insert('orders') + read + read, 'read-committed'],
   ['two reads', 'pg', insert('orders') + read + read, ''],

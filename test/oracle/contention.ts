@@ -14,6 +14,8 @@ export const schema = [
   'CREATE TABLE IF NOT EXISTS visits (tenant varchar(64) NOT NULL, written_as varchar(64))',
   'CREATE TABLE IF NOT EXISTS seats (request integer)',
   'CREATE TABLE IF NOT EXISTS states (request integer, made_at timestamp(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6))',
+  // Tied times are a question only in a service that orders by them.
+  'SELECT request FROM states ORDER BY made_at',
 ];
 
 interface Context {

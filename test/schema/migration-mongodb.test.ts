@@ -118,7 +118,7 @@ describe('migrations of MongoDB', () => {
       'package.json': manifest('mongodb'),
       'src/database.ts': "client.db('sales'); client.db('logs');\n",
     });
-    expect(several.followUps.map(({ code }) => code)).toEqual(['several-databases']);
+    expect(several.followUps.map(({ code }) => code)).toEqual(['several-databases', 'no-transactions']);
     expect(textOf(several, 'src/outbox/runtime/database.ts')).toContain('client.db().collection');
   });
 

@@ -12,7 +12,13 @@ import { schemaRules } from '../../schema/rules.js';
 export interface ExplainedRule {
   readonly id: string;
   readonly group:
-    'finding' | 'safe publish' | 'stage' | 'refusal of a rewrite' | 'gate that is not met' | 'rule of check' | 'question of a rewrite';
+    | 'finding'
+    | 'safe publish'
+    | 'stage'
+    | 'refusal of a rewrite'
+    | 'gate that is not met'
+    | 'rule of check'
+    | 'question of a rewrite';
   readonly text: string;
   readonly pain: string | null;
   readonly cure: string | null;
@@ -24,16 +30,20 @@ export interface ExplainedRule {
 export function findRule(id: string): ExplainedRule | null {
   const paged = pagedRules.find((rule) => rule.id === id);
   if (paged === undefined) {
-const rule = allRules().find((each) => each.id === id);
-return rule === undefined ? null : { ...rule, ...(questionKinds.has(id) ? { question: questionKinds.get(id) } : {}) };
-}
+    const rule = allRules().find((each) => each.id === id);
+    return rule === undefined
+      ? null
+      : { ...rule, ...(questionKinds.has(id) ? { question: questionKinds.get(id) } : {}) };
+  }
   const { problem, solution } = readRulePage(id, paged.room);
   return { id, group: 'rule of check', text: `${paged.title}.`, pain: indented(problem), cure: indented(solution) };
 }
 
 export function findQuestionKind(id: string): ExplainedRule | null {
   const question = questionKinds.get(id);
-  return question === undefined ? null : { id, group: 'question of a rewrite', text: question.about, pain: null, cure: null, question };
+  return question === undefined
+    ? null
+    : { id, group: 'question of a rewrite', text: question.about, pain: null, cure: null, question };
 }
 
 export function ruleIds(): readonly string[] {

@@ -59,8 +59,9 @@ export function assertForCollections(options: MigrationOptions): void {
 }
 
 const needsReplicaSet: Reason = {
-  code: 'replica-set',
-  message: "MongoDB has to be a replica set or a sharded cluster, in every environment: on a standalone server, every rewritten handler fails. 'outboxify check --db' tests it.",
+  code: 'no-transactions',
+  message:
+    "MongoDB has to be a replica set or a sharded cluster, in every environment: on a standalone server, every rewritten handler fails. 'outboxify check --db' tests it.",
 };
 
 const severalDatabases: Reason = {

@@ -49,7 +49,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     return;
   }
   const questions = new Map(rows.flatMap((row) => row.questions ?? []).map((question) => [question.id, question]));
-  for (const question of questions.values()) if (!isRisk(question)) out.print(`${questionLines(question).join('\n')}\n`);
+  for (const question of questions.values())
+    if (!isRisk(question)) out.print(`${questionLines(question).join('\n')}\n`);
   for (const risks of new Map(rows.flatMap((row) => row.risks ?? []).map((list) => [list.id, list])).values()) {
     const names = rows.filter((row) => row.risks?.id === risks.id).map(({ name }) => name);
     out.print(`${riskListLines(risks, names.join(', ')).join('\n')}\n`);

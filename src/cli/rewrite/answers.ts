@@ -58,7 +58,11 @@ export async function prepareAnswered(
 }
 
 /** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
-function assertAnswersFit(given: Answers, { questions = [], answers = {}, reasons }: Prepared, isForAll: boolean): void {
+function assertAnswersFit(
+  given: Answers,
+  { questions = [], answers = {}, reasons }: Prepared,
+  isForAll: boolean,
+): void {
   // No answer can lift a refusal, which says more than the list of choices would.
   if (reasons.some(({ code }) => code !== 'unanswered')) return;
   for (const [id, value] of Object.entries(given)) {
@@ -71,7 +75,10 @@ function assertAnswersFit(given: Answers, { questions = [], answers = {}, reason
         hint: `Choose ${choices.map((choice) => `'${choice}'`).join(' or ')}.`,
       });
     if (!isForAll && reasons.length === 0 && !MAY_BE_SETTLED.test(id))
-      throw new UsageError(`This rewrite has no question '${id}'.`, { code: 'answer-invalid', hint: 'Leave that answer out.' });
+      throw new UsageError(`This rewrite has no question '${id}'.`, {
+        code: 'answer-invalid',
+        hint: 'Leave that answer out.',
+      });
   }
 }
 

@@ -96,7 +96,7 @@ function report(
           outcome: outcome.outcome,
           reasons: outcome.reasons,
           questions: outcome.questions,
- risks: listRisks(outcome.questions),
+          risks: listRisks(outcome.questions),
           snippet: outcome.snippet,
           files: outcome.files,
           patch: outcome.patch,
@@ -115,7 +115,8 @@ function report(
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   if (outcome.outcome === 'written') for (const { path, change } of outcome.files) out.print(`${change} ${path}`);
   const summary = outcome.outcome === 'dry-run' ? previewSummary(outcome) : null;
-  for (const note of summary === null ? notes : [summary, ...notes]) out.note(note.replace(' To change that: ', '\n  To change that: '));
+  for (const note of summary === null ? notes : [summary, ...notes])
+    out.note(note.replace(' To change that: ', '\n  To change that: '));
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

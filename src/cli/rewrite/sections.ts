@@ -41,7 +41,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
       ? {
           changes: [
             `${handler} stores ${events} in the outbox, in the same transaction as its write.`,
-...(findings.some((each) => isPhp(each.handler.file)) ? [] : [GAINS_ID]),
+            ...(findings.some((each) => isPhp(each.handler.file)) ? [] : [GAINS_ID]),
             change.hasRelay
               ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
               : 'It still publishes directly. A stored event is delivered only once the relay runs.',
@@ -175,7 +175,11 @@ function topicOf(note: string): Topic {
 function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
   return notes
     .filter((note) => topicOf(note) === topic)
-    .map((note) => note.replace(/(?:--answer )?\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\/|^--answer /.test(word) ? quote(word) : word)));
+    .map((note) =>
+      note.replace(/(?:--answer )?\S+/g, (word) =>
+        /[`*_<>[\]@#&~|\\$!]|:\/\/|^\/|^--answer /.test(word) ? quote(word) : word,
+      ),
+    );
 }
 
 /** What the rewrite has decided without a question. */

@@ -12,7 +12,9 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
   const items = questions
     .filter(isRisk)
     .toSorted((a, b) => kinds.indexOf(kindOf(a.id)) - kinds.indexOf(kindOf(b.id)))
-    .flatMap(({ id, text, choices }) => choices.map((choice) => ({ id, value: choice.value, text: `${text} If so: ${choice.text}` })));
+    .flatMap(({ id, text, choices }) =>
+      choices.map((choice) => ({ id, value: choice.value, text: `${text} If so: ${choice.text}` })),
+    );
   if (items.length === 0) return undefined;
   const lines = items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`);
   return { id: createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8), items };

@@ -39,7 +39,9 @@ export function toDeadlockQuestion(cause: string, isSubscriber: boolean): Hazard
 export function toTimeQuestion(first: string, second: string, isOrdered: boolean): HazardQuestion {
   return {
     kind: 'time',
-    note: isOrdered ? undefined : `${describePair(first, second)} several rows, which now get the same time from 'now()'. No code was found that orders them by time.`,
+    note: isOrdered
+      ? undefined
+      : `${describePair(first, second)} several rows, which now get the same time from 'now()'. No code was found that orders them by time.`,
     text: `${describePair(first, second)} several rows of a table that takes a time from 'now()', which stands still in a transaction. May they have the same time?`,
     choice: {
       value: 'same',
@@ -62,7 +64,9 @@ export function toIsolationQuestion(read: string, transaction: string): HazardQu
 export function toVisibilityQuestion(write: string, read: string, isDecisive = true): HazardQuestion {
   return {
     kind: 'visibility',
-    note: isDecisive ? undefined : `${read} sees the rows of concurrent calls only once those have committed. The handler does not check its write with that result.`,
+    note: isDecisive
+      ? undefined
+      : `${read} sees the rows of concurrent calls only once those have committed. The handler does not check its write with that result.`,
     text: `${read} reads the table that ${write} has written. May it miss what other calls are writing at the same time?`,
     choice: {
       value: 'miss',

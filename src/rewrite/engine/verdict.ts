@@ -28,7 +28,10 @@ export class Verdict {
   readonly notes = new Notes();
 
   /** A form that shows no notes must not take defaults: its owner would never hear of them. */
-  constructor(private readonly answers: Readonly<Record<string, string>>, private readonly options = { takesDefaults: true }) {}
+  constructor(
+    private readonly answers: Readonly<Record<string, string>>,
+    private readonly options = { takesDefaults: true },
+  ) {}
 
   refuse(code: RefusalCode, message: string): void {
     if (!this.reasons.some((reason) => reason.message === message)) this.reasons.push({ code, message });

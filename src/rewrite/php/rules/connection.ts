@@ -21,11 +21,14 @@ export function checkConnection(plan: ScopePlan): void {
   const doubtful = writes.find((write) => mayUseOther(code, write));
   const own = questionId('database', plan.subject.file, plan.subject.name);
   // One answer serves every handler that reaches the same write. An answer for this handler alone comes first.
-  const isShared = doubtful !== undefined && doubtful.file.path !== plan.subject.file && plan.verdict.answerTo(own) === undefined
-    && writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
+  const isShared =
+    doubtful !== undefined &&
+    doubtful.file.path !== plan.subject.file &&
+    plan.verdict.answerTo(own) === undefined &&
+    writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
   if (doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code)))
     plan.verdict.ask(
- isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
+      isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
       `The service has several Doctrine connections or entity managers. Does ${doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)} use the default entity manager, or its connection?`,
       [
         {

@@ -25,19 +25,21 @@ export function askForConnection(
   const wrong = /^(?:bull|redis)/.test(bus.transport)
     ? "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server"
     : "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
-  const answer = verdict.assume({
-    id: questionId('connection', code.context.service.name, bus.transport, name),
-    text: `The service has several connections for ${bus.transport}, such as ${describe(one)} and ${describe(other)}. Which connection of the relay leads to the same place as ${describe(call)}?`,
-    choices: [
-      {
-        value: 'own',
-        text: `One of its own, '${name}', which 'outboxify relay --write' adds. The relay does not start without ${connectionVariable(name, bus.transport)}. If that leads elsewhere, ${wrong}.`,
-      },
-      {
-        value: 'default',
-        text: `The usual one, which all routes without a 'connection' share. If that leads elsewhere, ${wrong}.`,
-      },
-    ]},
+  const answer = verdict.assume(
+    {
+      id: questionId('connection', code.context.service.name, bus.transport, name),
+      text: `The service has several connections for ${bus.transport}, such as ${describe(one)} and ${describe(other)}. Which connection of the relay leads to the same place as ${describe(call)}?`,
+      choices: [
+        {
+          value: 'own',
+          text: `One of its own, '${name}', which 'outboxify relay --write' adds. The relay does not start without ${connectionVariable(name, bus.transport)}. If that leads elsewhere, ${wrong}.`,
+        },
+        {
+          value: 'default',
+          text: `The usual one, which all routes without a 'connection' share. If that leads elsewhere, ${wrong}.`,
+        },
+      ],
+    },
     'own',
     `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
   );
@@ -157,8 +159,12 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
     // A function without arguments that only returns options stands for those.
-    const results = ts.isCallExpression(node) && all.length === 0 ? calledBy(code, node).filter(isFunctionNode).flatMap(resultsOf) : [];
-    if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression)) return ofAll(results);
+    const results =
+      ts.isCallExpression(node) && all.length === 0
+        ? calledBy(code, node).filter(isFunctionNode).flatMap(resultsOf)
+        : [];
+    if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
+      return ofAll(results);
     return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
   }
   const values = valuesOf(code, node);

@@ -32,7 +32,9 @@ export function askForLaterWrite(
     !cannotFollow(step, write) &&
     (reader !== null || !swallowers.some((swallower) => hidesOutcome(swallower, step, write)));
   const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
-  const record = later.find((each) => mayRecordSend(state, step, each));
+  const learnsOutcome = (write: Step): boolean =>
+    swallowers.slice(0, 1).some((swallower) => !isUnder(write, swallower));
+  const record = later.find((each) => learnsOutcome(each) || mayRecordSend(state, step, each));
   const write = record ?? later[0];
   if (write === undefined) return;
   const question: Decision = {
@@ -56,7 +58,8 @@ export function askForLaterWrite(
     );
 }
 
-const RECORD_OF_SEND = /sent|queue|publish|notified|dispatch|deliver|schedul|submit|emitted|process|pending|outbox|cursor|offset|stat(?:us|e)|mark|job/i;
+const RECORD_OF_SEND =
+  /sent|queue|publish|notified|dispatch|deliver|schedul|submit|emitted|process|pending|outbox|cursor|offset|stat(?:us|e)|mark|job/i;
 
 /** Whether the text of a write, or of a call that leads only to it, speaks of progress. */
 function mayRecordSend({ code }: PlanState, publish: PublishStep, write: Step): boolean {

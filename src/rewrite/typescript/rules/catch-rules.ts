@@ -111,7 +111,8 @@ export function isInCatchOf(publish: PublishStep, level: Level): boolean {
       isUnder(publish, { frame: level.frame.parent, node: level.frame.site })) ||
     ancestorsOf(level).some(
       (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
-    ));
+    )
+  );
 }
 
 /** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */

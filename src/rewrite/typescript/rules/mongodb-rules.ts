@@ -20,11 +20,13 @@ export function checkMongodb(state: PlanState): void {
   const { name } = code.context.service;
   if (hasReplicaSet(code, null)) verdict.notes.add(TRANSACTION);
   else
-    verdict.require({
-      id: questionId('replica-set', name),
-      text: `Is the MongoDB of '${name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`,
-      choices: [{ value: 'yes', text: `${TRANSACTION} On a standalone server, every call fails.` }]},
-`the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
+    verdict.require(
+      {
+        id: questionId('replica-set', name),
+        text: `Is the MongoDB of '${name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`,
+        choices: [{ value: 'yes', text: `${TRANSACTION} On a standalone server, every call fails.` }],
+      },
+      `the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
     );
   const writes = steps.filter(isWrite);
   for (const write of writes) checkCollection(state, write);

@@ -40,6 +40,18 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
   });
 }
 
+/** Whether the source shows a sign that one of these queries uses a pool other than the joined one. */
+export function pointsToOtherPool({ code }: PlanState, queries: readonly QueryStep[]): boolean {
+  const { chosen, others, isSingle } = choosePool(code);
+  if (chosen.length === 0 || !isSingle) return true;
+  if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return true;
+  return queries.some((step) => {
+    const root = rootOf(code, step);
+    const { nodes } = originOf(code.withLibraries(), root);
+    return namesReplica(root.getText()) || others.some(({ at }) => nodes.has(at));
+  });
+}
+
 /** Whether a pool goes into an object or a collection, from which any code could take it. */
 function isHandedOn(at: ts.Node, name: string): boolean {
   const keeps = ({ parent }: ts.Node): boolean =>

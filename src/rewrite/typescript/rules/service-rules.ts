@@ -19,7 +19,14 @@ import { questionId, type Decision, type Verdict } from '../../engine/verdict.js
 import { checkValidators } from './validators.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
-import { areOnJoinedPool, checkForeignScopes, checkReplicas, checkRunners, checkTenants } from './pool-rules.js';
+import {
+  areOnJoinedPool,
+  checkForeignScopes,
+  checkReplicas,
+  checkRunners,
+  checkTenants,
+  pointsToOtherPool,
+} from './pool-rules.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
 import { hasTableCode } from '../../../templates/table-code.js';
 
@@ -137,10 +144,15 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     ],
   };
   // The scope of a joined pool leaves other pools alone, and sends its messages itself if it has seen no write.
-  if (code.isJoined && state.kind === 'handler' && (one ?? 'default') === 'default')
+  if (
+    code.isJoined &&
+    state.kind === 'handler' &&
+    (one ?? 'default') === 'default' &&
+    !pointsToOtherPool(state, queries)
+  )
     verdict.require(
       question,
-      `check that the queries on ${listOf(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event.`,
+      `check that the queries on ${listOf(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,
     );
   else verdict.decide(question);
 }

@@ -110,7 +110,8 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   if (blindCheck !== null) ask(blindCheck);
   if (tiedTimes !== null) ask(tiedTimes);
   const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
-  const isReadCommitted = staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined && readsInTransaction(state));
+  const isReadCommitted =
+    staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined && readsInTransaction(state));
   if (staleRead !== null && own !== undefined) ask(toIsolationQuestion(staleRead, describe(own.node)));
   else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
   return { isReadCommitted, retry };
@@ -130,7 +131,8 @@ const READS_TOO = /\.(?:save|flush|persistAndFlush|upsert\w*|\w+AndFetch\w*)\(|\
 function readsInTransaction(state: PlanState): boolean {
   const { code, steps, kind } = state;
   const queries = steps.filter(isQuery);
-  const isOpenAt = (step: Step): boolean => kind === 'subscriber' || followsWrite(state, step) || sharesLoop(step, step);
+  const isOpenAt = (step: Step): boolean =>
+    kind === 'subscriber' || followsWrite(state, step) || sharesLoop(step, step);
   const reads = ({ action, node }: QueryStep): boolean => action === 'read' || READS_TOO.test(textOf(code, node));
   const changes = queries.flatMap((step) => rowChangeOf(code, step) ?? []);
   // At REPEATABLE READ, the search of an update or a delete locks gaps, and inserts into those deadlock.
@@ -185,7 +187,10 @@ const isCaughtInLoop = oncePerObject((step: Step): boolean =>
 
 function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
   // A loop that catches the errors of its inserts expects some keys to be taken.
-  const locks = (change: RowChange): boolean => change.kind === 'update' || change.isKeyed || (isCaughtInLoop(change.step) && keyKindOf(code, change) !== 'generated');
+  const locks = (change: RowChange): boolean =>
+    change.kind === 'update' ||
+    change.isKeyed ||
+    (isCaughtInLoop(change.step) && keyKindOf(code, change) !== 'generated');
   const [first, second] = findPair(
     (one, other) => one.table === other.table && locks(one) && locks(other) && !isSameRow(one, other),
   );
@@ -211,7 +216,8 @@ function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): str
 /** Whether two statements, or all rounds of one, find their rows by the same variables. */
 function isSameRow(first: RowChange, second: RowChange): boolean {
   const { step, criteria } = first;
-  if (step.node === second.step.node && first.kind === 'insert' && criteria.length > 0 && criteria.every(isConstant)) return true;
+  if (step.node === second.step.node && first.kind === 'insert' && criteria.length > 0 && criteria.every(isConstant))
+    return true;
   if (first === second) {
     const loop = ancestorsOf(step).findLast((node) => ts.isIterationStatement(node, false));
     const assigned = assignedNames(step.frame.fn);
@@ -237,7 +243,9 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
 
 function isConstant(node: ts.Node): boolean {
   if (ts.isPropertyAssignment(node)) return isConstant(node.initializer);
-  return ts.isObjectLiteralExpression(node) ? node.properties.length > 0 && node.properties.every(isConstant) : ts.isLiteralExpression(node);
+  return ts.isObjectLiteralExpression(node)
+    ? node.properties.length > 0 && node.properties.every(isConstant)
+    : ts.isLiteralExpression(node);
 }
 
 /** Returns the variables in some nodes, with the properties that are read of them. */
@@ -324,7 +332,12 @@ const findTimedTables = oncePerService(({ context: { workspace, service } }, _: 
     .filter((text) => /now|timestamp|CreateDateColumn/i.test(text))
     .flatMap((text) => text.split(/(?=create ?table\b|\bpgTable\()/i))
     .filter((text) => DATABASE_TIME.test(text))
-    .map((text) => text.toLowerCase().replaceAll('_', '')),
+    .map((text) =>
+      text
+        .replace(/\breferences\s+[\w."]+/gi, '')
+        .toLowerCase()
+        .replaceAll('_', ''),
+    ),
 );
 
 function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {

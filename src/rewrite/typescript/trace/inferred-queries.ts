@@ -36,8 +36,16 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   if (!isWrite && !isEnlisted && kind !== 'awaited' && kind !== 'returned' && !isStarted) return null;
   // A write with a transaction of its own would stay outside the scope's.
   if (isWrite && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText()))) return null;
-  const changesRow = /^(?:update|save|destroy|(?:in|de)crement|\$(?:add|set|remove|create))$/.test(methodOf(node)) && isRow(code, root);
-  const step = { kind: 'query', node, orm, action: isWrite || changesRow ? 'write' : 'read', root, isLazy: false } as const;
+  const changesRow =
+    /^(?:update|save|destroy|(?:in|de)crement|\$(?:add|set|remove|create))$/.test(methodOf(node)) && isRow(code, root);
+  const step = {
+    kind: 'query',
+    node,
+    orm,
+    action: isWrite || changesRow ? 'write' : 'read',
+    root,
+    isLazy: false,
+  } as const;
   if (isEnlisted) return { ...step, enlistment: 'present' };
   if (!isPath(root) || verdict.answerTo(idOf(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };

@@ -44,7 +44,10 @@ function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
 /** Whether a value is a row that a model has loaded, or is declared as an instance of a model. */
 export function isRow(code: Code, value: ts.Node): boolean {
   const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
-  const type = variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable)) ? variable.type?.getText() : undefined;
+  const type =
+    variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable))
+      ? variable.type?.getText()
+      : undefined;
   if (type !== undefined && findModelClasses(code, null).has(type)) return true;
   const isLoad = (end: ts.Node): boolean =>
     ts.isCallExpression(end) && /^find(?:All|One|ByPk|ById)?$/.test(methodOf(end)) && findChain(code, end) !== null;
@@ -56,7 +59,10 @@ const findModelClasses = oncePerService(
   (code, _: null): ReadonlySet<string> =>
     new Set(
       findInSources(code, /['"]sequelize(?:-typescript)?['"]/, ts.isClassDeclaration)
-        .filter((each) => /^@Table\b/.test(each.getText()) || /^extends Model\b/.test(each.heritageClauses?.[0]?.getText() ?? ''))
+        .filter(
+          (each) =>
+            /^@Table\b/.test(each.getText()) || /^extends Model\b/.test(each.heritageClauses?.[0]?.getText() ?? ''),
+        )
         .flatMap(({ name }) => name?.text ?? []),
     ),
 );
@@ -67,7 +73,10 @@ export function iteratedBy(name: ts.Node): ts.Expression | null {
   if (variable === null || !(ts.isVariableDeclaration(variable) || ts.isParameter(variable))) return null;
   const host = variable.parent.parent;
   if (ts.isForOfStatement(host)) return host.expression;
-  if (!ts.isParameter(variable) || variable.parent.parameters[0] !== variable || !ts.isCallExpression(host)) return null;
+  if (!ts.isParameter(variable) || variable.parent.parameters[0] !== variable || !ts.isCallExpression(host))
+    return null;
   const callee = host.expression;
-  return ts.isPropertyAccessExpression(callee) && /^(?:map|flatMap|forEach)$/.test(callee.name.text) ? callee.expression : null;
+  return ts.isPropertyAccessExpression(callee) && /^(?:map|flatMap|forEach)$/.test(callee.name.text)
+    ? callee.expression
+    : null;
 }

@@ -9,7 +9,9 @@ import type { Frame } from './trace.js';
 /** Whether a change goes to the row that one of the inserts among `changes` has returned. */
 export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowChange[]): boolean {
   // The parameters of SQL do not tell which column they are compared with.
-  const isByOtherColumn = /\bWHERE\s+(?!\W?id\W?\s*=\s*(?:\?|\$\d+)\s*(?:['"`]|$))/i.test(textOf(code, change.step.node));
+  const isByOtherColumn = /\bWHERE\s+(?!\W?id\W?\s*=\s*(?:\?|\$\d+)\s*(?:['"`]|$))/i.test(
+    textOf(code, change.step.node),
+  );
   if (change.kind !== 'update' || isByOtherColumn) return false;
   const inserts = changes.filter(({ kind, isKeyed, table }) => kind === 'insert' && !isKeyed && table === change.table);
   if (inserts.length === 0) return false;
@@ -34,8 +36,7 @@ function listOf(name: ts.Node): ts.Node | undefined {
 /** Reads `row`, `row.id`, `'id', row.id`, `{ id: row.id }` and `where: { id: row.id }`. */
 function idAmong([first, ...rest]: readonly ts.Node[]): ts.Expression | undefined {
   if (first === undefined) return undefined;
-  if (ts.isStringLiteralLike(first))
-    return first.text === 'id' || first.text === '=' ? idAmong(rest) : undefined;
+  if (ts.isStringLiteralLike(first)) return first.text === 'id' || first.text === '=' ? idAmong(rest) : undefined;
   if (ts.isPropertyAssignment(first)) return idAmong([first.initializer]);
   if (ts.isShorthandPropertyAssignment(first)) return first.name;
   if (ts.isObjectLiteralExpression(first)) return idAmong(first.properties.filter((each) => keyOf(each) === 'id'));

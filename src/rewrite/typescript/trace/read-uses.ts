@@ -1,4 +1,5 @@
 import { ts } from '../../../core/typescript.js';
+import { findIn, isAssignment } from '../../../editing/ast.js';
 import { identifiersIn } from '../../../editing/scope.js';
 import { isLogging } from './external-calls.js';
 import { levelsOf, type Level, type Step } from './trace.js';
@@ -21,11 +22,31 @@ function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolea
   }
   if (ts.isVariableDeclaration(parent) && ts.isIdentifier(parent.name)) {
     const { name } = parent;
-    return identifiersIn(level.frame.fn).some((each) => each !== name && each.text === name.text && isUsed(each, levels, depth + 1));
+    return identifiersIn(level.frame.fn).some(
+      (each) => each !== name && each.text === name.text && isUsed(each, levels, depth + 1),
+    );
+  }
+  if (
+    ts.isBinaryExpression(parent) &&
+    isAssignment(parent) &&
+    ts.isPropertyAccessExpression(parent.left) &&
+    parent.right === value
+  ) {
+    const { name } = parent.left;
+    const readsIt = (node: ts.Node): boolean => node !== name && ts.isMemberName(node) && node.text === name.text;
+    return (
+      parent.left.getText().startsWith('this.') || levels.some(({ frame }) => findIn(frame.fn, readsIt) !== undefined)
+    );
   }
   return !passesOn(parent) || isUsed(parent, levels, depth + 1);
 }
 
 function passesOn(node: ts.Node): boolean {
-  return [ts.isAwaitExpression, ts.isParenthesizedExpression, ts.isAsExpression, ts.isObjectLiteralElementLike, ts.isObjectLiteralExpression].some((test) => test(node));
+  return [
+    ts.isAwaitExpression,
+    ts.isParenthesizedExpression,
+    ts.isAsExpression,
+    ts.isObjectLiteralElementLike,
+    ts.isObjectLiteralExpression,
+  ].some((test) => test(node));
 }

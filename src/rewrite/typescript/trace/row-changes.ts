@@ -175,7 +175,10 @@ function tableOf(call: Invocation, calls: readonly Invocation[]): string {
   const named = calls
     .filter(ts.isCallExpression)
     .filter(
-      (each) => /^(?:into|from|table|insertInto|updateTable|(?:select|delete)From|\$relatedQuery|get\w*Repository)$/.test(methodOf(each)) || isGeneral(receiverOf(each).getText()),
+      (each) =>
+        /^(?:into|from|table|insertInto|updateTable|(?:select|delete)From|\$relatedQuery|get\w*Repository)$/.test(
+          methodOf(each),
+        ) || isGeneral(receiverOf(each).getText()),
     )
     .flatMap((each) => each.arguments[0] ?? [])
     .find((each) => ts.isStringLiteralLike(each) || isModuleName(each));
