@@ -261,28 +261,28 @@ exports.place = async function place(order) {\nawait db('orders').insert(order);
     `one.publish({ TopicArn: 'arn', MessageStructure: 'json', Message: JSON.stringify({ default: ${sqs} }) })`;
 
   test.each([
-    ['two databases', 'bullmq', queues('connection', '{ ...connection, db: 2 }'), add, 'connection?'],
+    ['two databases', 'bullmq', queues('connection', '{ ...connection, db: 2 }'), add, 'own connection'],
     ['one address', 'bullmq', queues('connection', '{ host: process.env.HOST, db: 0, keepAlive: 1 }'), add, ''],
     [
       'a factory',
       'bull',
       "const open = (name, url) => new library(name, url);\nconst one = open('a', process.env.A);\nconst two = open('b', process.env.B);",
       add,
-      'connection?',
+      'own connection',
     ],
     [
       'two clusters',
       'kafkajs',
       "const one = new library.Kafka({ brokers: ['a'] }).producer();\nconst two = new library.Kafka({ brokers: ['b'] });",
       "one.send({ topic: 'orders', messages: [{ value: JSON.stringify(order) }] })",
-      'connection?',
+      'own connection',
     ],
     [
       'two virtual hosts',
       'amqplib',
       "let one;\nexports.start = async () => {\none = await (await library.connect('amqp://a/1')).createChannel();\nawait library.connect('amqp://a/2');\n};",
       "one.sendToQueue('orders', Buffer.from(JSON.stringify(order)))",
-      'connection?',
+      'own connection',
     ],
     [
       'a text for each protocol',
@@ -299,8 +299,10 @@ exports.place = async function place(order) {\nawait db('orders').insert(order);
       '',
     ],
   ])('%s of %s', async (_, name, clients, publish, verdict) => {
-    const { run } = await service(name, clients, publish);
-    expect(verdictOf(await run('rewrite', 'place', '--to', 'dual-publish'))).toBe(verdict);
+    const { cwd, run } = await service(name, clients, publish);
+    const { stdout } = await outboxify(['explain', 'place'], { cwd });
+    const [{ rewrite }] = (await run('scan')).findings;
+    expect(/^\s*\+.*\bconnection: '/m.test(stdout) ? 'own connection' : verdictOf(rewrite)).toBe(verdict);
   });
 
   test.each([

@@ -65,7 +65,9 @@ test('a write that undoes another after a failed send is one risk', async () => 
 test('on MySQL, only a scope that reads is READ COMMITTED', async () => {
   const files = script(kafka, { lend: send, renew: `flag = await db('books').first();${send}` });
   files['src/db.js'] = files['src/db.js'].replace("'pg'", "'mysql2'");
-  const { rewrite } = await project(files, ['kafkajs', 'mysql2']);
+  files['package.json'] = JSON.stringify({ dependencies: { knex: '*', mysql2: '*', kafkajs: '*' } });
+  files['compose.yml'] = 'services:\n  db:\n    image: mysql:8\n';
+  const { rewrite } = await project(files, []);
   const isSet = async (name: string) => (await rewrite(name)).notes.join().includes('READ COMMITTED');
   expect([await isSet('lend'), await isSet('renew')]).toEqual([false, true]);
 });
