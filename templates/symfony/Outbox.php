@@ -125,6 +125,11 @@ class Outbox implements OutboxInterface
         $this->scopes->commitSoFar();
     }
 
+    public function afterCommit(callable $call): void
+    {
+        $this->scopes->afterCommit($call);
+    }
+
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
     {
         return $keep

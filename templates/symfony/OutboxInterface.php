@@ -105,4 +105,10 @@ interface OutboxInterface
      * or inbox.
      */
     public function commitSoFar(): void;
+
+    /**
+     * Runs $call after the open scope has committed, in order with its sends, and not at all after a rollback. Inside
+     * another transaction, scope or inbox it runs at once.
+     */
+    public function afterCommit(callable $call): void;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
-import type { Program } from '../oracle/php/grammar.js';
+import { defaultShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -35,6 +35,12 @@ const caughtFlush: Program = {
   body: [...unflushed.body.slice(2), { kind: 'try', id: 's4', ending: 'swallow', body: [{ kind: 'flush', id: 's5' }] }],
 };
 
+const between = (statement: Statement, seed: number): Program => ({
+  seed,
+  callers: ['plain', 'wrapped'],
+  body: program.body.toSpliced(1, 2, statement),
+});
+
 async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage'>): Promise<string[]> {
   const { failures } = await runBatch({ ...setting, by: 'tool', ...batch });
   return failures.map(({ rule }) => rule);
@@ -53,6 +59,22 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     expect(done.flatMap(({ codemods }) => codemods)).toEqual(
       expect.arrayContaining(['symfony-explicit', 'symfony-scoped']),
     );
+  });
+
+  it('finds no difference in the defaults, which need no answer', async () => {
+    const programs = [
+      ...defaultShapes.map((shape): Statement => ({ kind: 'outside', id: 's2', shape })),
+      { kind: 'throw', id: 's2', isTaken: true } as const,
+    ].map(between);
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', programs });
+    expect(failures).toEqual([]);
+    expect(rewrites.flatMap(({ refusal, questions }) => refusal ?? questions)).toEqual(['in-parts']);
+  });
+
+  it('notices a mail that does not wait for the commit', async () => {
+    const programs = [between({ kind: 'outside', id: 's2', shape: 'mail' }, 0)];
+    const sabotage = (text: string): string => text.replace('$this->scopes->afterCommit($call)', '$call()');
+    expect(await brokenRules({ programs, sabotage })).toEqual(['notice-before-commit']);
   });
 
   it('finds no difference when a scope holds the whole handler', async () => {

@@ -21,7 +21,7 @@ describe('the choices of a handler', () => {
     ['a service that only converts', `${FLUSH} $this->codec->encode(1); $this->codec->getClass(); ${SEND}`, []],
     ['a count of the written table', `$this->em->persist(new Order()); ${FLUSH} if ($this->em->getRepository(Order::class)->count([]) > 9) { ${SEND} }`, ['miss']],
     ['a count of another one', `$this->db->insert('log', []); $this->db->fetchOne('SELECT count(*) FROM seat'); ${SEND}`, []],
-    ['a throw before the publish', `${FLUSH} ${THROW} ${SEND}`, ['roll-back keep']],
+    ['a throw before the publish', `${FLUSH} ${THROW} ${SEND}`, []],
     ['a throw after it', `${FLUSH} if ($order->isPaid()) { ${SEND} ${THROW} }`, []],
     ['batches that announce their rows afterwards', `foreach ($rows as $i => $row) { if (0 === $i % 20) { ${FLUSH} ${SEND} } } ${FLUSH} ${SEND}`, []],
     ['batches after a write of their own', `${FLUSH} foreach ($rows as $i => $row) { ${SEND} ${PERIODIC} } ${FLUSH}`, ['one-transaction each-batch']],
@@ -58,7 +58,8 @@ describe('the choices of a handler', () => {
       const { stdout, stderr } = await outboxify(['scan'], { cwd: shop.folder });
       expect((stdout + stderr).replace(/\s+/g, ' ')).toContain('can still leave a write without its event');
     }
-    expect((await shop.rewrite('Subject.outer', 'dual-publish')).questions?.[0]?.id).toMatch(/^throw:/);
+    await shop.rewrite('Subject.outer', 'dual-publish');
+    expect(shop.read('Subject').match(/keep: true/g)).toHaveLength(2);
   });
 });
 

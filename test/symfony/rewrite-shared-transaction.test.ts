@@ -60,7 +60,7 @@ const postgresCases: readonly Case[] = [
   { name: 'a count of a lazy collection', members: 'function full(\\App\\Entity\\Board $board) { return $board->isFull(); }', body: `$id = 1; ${TAG} ${FLUSH} $this->full($ids[0]);`, outcome: 'visibility?' },
   { name: 'a search whose SQL is in a variable', body: `${LOG} $sql = 'SELECT state FROM history'; $this->db->fetchFirstColumn($sql);`, outcome: 'visibility?' },
   { name: 'a read by id after an insert', body: `${LOG} $this->db->fetchOne('SELECT state FROM history WHERE id = ?', [$a]);`, outcome: '' },
-  { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: 'external?' },
+  { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: '' },
   { name: 'two rows with now()', body: `foreach ([$a, $b] as $id) { $this->db->executeStatement('INSERT INTO visits VALUES (?, now())', [$id]); }`, outcome: 'time?' },
   { name: 'two rows with a time from PHP', body: "$this->db->insert('history', ['created_at' => date('c')]);".repeat(2), outcome: '' },
   { name: 'two entities without a time', body: `${CHILD} ${FLUSH}`.repeat(2), outcome: '' },

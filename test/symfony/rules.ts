@@ -17,7 +17,7 @@ export interface Rule {
 
 export const FLUSH = '$this->em->flush();';
 export const SEND = '$this->bus->dispatch(new OrderPaid(1));';
-export const HTTP = "$this->http->request('GET', 'rates');";
+export const HTTP = "$this->http->request('POST', 'charges');";
 
 export function php(code: string): string {
   return `<?php

@@ -106,9 +106,19 @@ final class Scopes
         }
     }
 
+    public function afterCommit(callable $call): void
+    {
+        if ($this->ownsTransaction()) {
+            $run = static fn() => $call();
+            $this->open[0]->sends[] = DeferredSend::create([$run], [null], $run, false);
+        } else {
+            $call();
+        }
+    }
+
     public function commitSoFar(): void
     {
-        if (1 !== \count($this->open) || !$this->open[0]->transactions->canCommitSoFar()) {
+        if (!$this->ownsTransaction()) {
             return;
         }
         $scope = $this->open[0];
@@ -248,6 +258,11 @@ final class Scopes
         foreach ($holders as $holder) {
             $holder->undo($rolledBack);
         }
+    }
+
+    private function ownsTransaction(): bool
+    {
+        return 1 === \count($this->open) && $this->open[0]->transactions->canCommitSoFar();
     }
 
     private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities, bool $readCommitted): mixed

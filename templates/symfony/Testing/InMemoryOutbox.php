@@ -85,6 +85,11 @@ final class InMemoryOutbox implements OutboxInterface
 
     public function commitSoFar(): void {}
 
+    public function afterCommit(callable $call): void
+    {
+        $call();
+    }
+
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */
     private static function findPort(string $type): ?object
     {

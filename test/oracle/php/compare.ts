@@ -63,6 +63,17 @@ const rules = {
   'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
   'other-external-calls': (runs: Runs) =>
     isCalm(runs) && !isDeepStrictEqual(runs.old.external, runs.rewritten.external),
+  'notice-before-commit': ({ program, old, rewritten, questions }: Runs) =>
+    !questions.includes('external') &&
+    !questions.includes('by-hand') &&
+    all(program.body).some(
+      (each) =>
+        each.kind === 'outside' &&
+        each.shape !== 'http-get' &&
+        each.shape !== 'search' &&
+        rewritten.inTransaction.includes(each.id) &&
+        !old.inTransaction.includes(each.id),
+    ),
   'other-messages': (runs: Runs) => {
     const { old, rewritten, stage } = runs;
     const delivered = stage === 'dual-publish' ? rewritten.sent : deliveredBy(rewritten);

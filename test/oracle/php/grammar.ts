@@ -21,6 +21,20 @@ export const variableUses = [
   'foreach',
 ] as const;
 
+/** Calls that the tool places without a question. */
+export const defaultShapes = [
+  'mail',
+  'logged-mail',
+  'mail-helper',
+  'sms',
+  'broadcast',
+  'guarded-clear',
+  'cache-read',
+  'http-get',
+  'search',
+  'metric',
+] as const;
+
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
 export type Statement =
   | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
@@ -34,6 +48,7 @@ export type Statement =
   /** Saves an entity that has recorded two events, and publishes them. */
   | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
   | { readonly kind: 'variable'; readonly id: string; readonly use: (typeof variableUses)[number] }
+  | { readonly kind: 'outside'; readonly id: string; readonly shape: (typeof defaultShapes)[number] }
   | { readonly kind: 'flush' | 'clear' | 'read' | 'count' | 'assign' | 'external'; readonly id: string }
   | { readonly kind: 'return' | 'throw' | 'continue' | 'break'; readonly id: string; readonly isTaken: boolean }
   | { readonly kind: 'if' | 'else' | 'switch'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
@@ -131,11 +146,19 @@ export function generate(seed: number): Program {
   const noise = (at: Position): Block =>
     chance(noiseShare) ? [...mayNest(at, 0.2, (inner) => [other(inner)]), ...noise(at)] : [];
 
+  // These draw from a sequence of their own, so that a seed keeps the rest of its program.
+  const draw = createRandom(seed + 1_000_003);
+  let drawn = 0;
+  const outside = (): Block => {
+    const shape = defaultShapes[Math.floor(draw() * defaultShapes.length * 2.5)];
+    return shape === undefined || isDirect ? [] : [{ kind: 'outside', id: `o${(drawn += 1)}`, shape }, ...outside()];
+  };
+
   const dualWrite = (at: Position): Block => {
     const part = (make: () => Statement): Block => mayNest(at, noiseShare / 2, () => [make()]);
     const shape = pick('after', 'after', 'after', 'before', 'aggregate');
     if (shape === 'aggregate') return [{ kind: 'aggregate', id: id(), path: pick('direct', 'port') }, ...noise(at)];
-    if (shape === 'after') return [...part(write), ...noise(at), ...part(publish), ...noise(at)];
+    if (shape === 'after') return [...part(write), ...noise(at), ...outside(), ...part(publish), ...noise(at)];
     const unflushed = mayNest(at, 0.3, (inner) => [write('pending'), ...noise(inner), publish()]);
     const flush: Statement = { kind: 'flush', id: id() };
     const guarded: Statement = { kind: 'try', id: id(), ending: pick('swallow', 'rethrow'), body: [flush] };

@@ -44,6 +44,8 @@ export interface Outcome {
   readonly items: readonly string[];
   readonly sent: readonly Message[];
   readonly external: readonly string[];
+  /** The external calls that were made while a transaction was open. */
+  readonly inTransaction: readonly string[];
   /** What the relay then sent. */
   readonly relayed: readonly Message[];
   /** The errors of the rows that the relay did not send. */

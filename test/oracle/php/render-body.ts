@@ -117,6 +117,8 @@ function render(statement: Statement, scope: Scope): Lines {
       return [`$${id} = ${scope.last?.entity == null ? labelOf(statement, scope) : `${scope.last.entity}->getId()`};`];
     case 'external':
       return [`$this->http->request('POST', 'https://example.com/'.${labelOf(statement, scope)});`];
+    case 'outside':
+      return renderOutside(statement, scope);
     case 'return':
       return guarded([`return ['${id}'];`]);
     case 'continue':
@@ -149,6 +151,26 @@ function render(statement: Statement, scope: Scope): Lines {
     case 'call':
       return renderCall(statement, scope);
   }
+}
+
+function renderOutside(statement: Of<'outside'>, scope: Scope): Lines {
+  const { id, shape } = statement;
+  const label = labelOf(statement, scope);
+  const mail = `$this->mailer->send(${label});`;
+  if (shape === 'mail-helper')
+    scope.methods.push(method(`private function tell${id}(string $text): void`, ['$this->mailer->send($text);']));
+  return {
+    mail: [mail],
+    'logged-mail': ['try {', `    ${mail}`, ...ENDINGS.swallow.slice(0, 2), '}'],
+    'mail-helper': [`$this->tell${id}(${label});`],
+    sms: [`$this->texter->send(${label});`],
+    broadcast: [`$this->hub->publish(${label});`],
+    'guarded-clear': [`if ($this->cache->has(${label})) {`, `    $this->cache->delete(${label});`, '}'],
+    'cache-read': [`$log[] = $this->cache->has(${label});`],
+    'http-get': [`$log[] = $this->http->request('GET', 'https://example.com/'.${label});`],
+    search: [`$log[] = $this->index->search(${label});`],
+    metric: [`$this->statsd->increment(${label});`],
+  }[shape];
 }
 
 const ENDINGS = {

@@ -42,6 +42,8 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
       scopeCallsOf(state).commits.set(spanKey(span), span);
       return UNKNOWN;
     }
+    case 'afterCommit':
+      return runCallable(state, frame, first, { ...call, args: [] });
     case 'publishWith':
       return publishWith(state, frame, call);
     case 'publishThrough':

@@ -1,10 +1,11 @@
 import { oncePerObject } from '../../../core/memo.js';
 import { classNameOf } from '../../../frontends/php/names.js';
 import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import type { Decision } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import { isCommittedBetween } from './partial-commits.js';
-import { followsAllWork, KEEP, keepWork } from './throws.js';
-import { answerTo, ask, type ScopePlan } from './plan-state.js';
+import { assumeKeep, KEEP } from './throws.js';
+import { answerTo, idOf, type ScopePlan } from './plan-state.js';
 import { surveyOf } from '../trace/traces.js';
 import { hasOwnMiddleware } from '../trace/routing.js';
 import {
@@ -41,29 +42,24 @@ export function checkClosedManager(plan: ScopePlan): void {
   const cause = clause && findCause(clause);
   if (clause === undefined || cause === undefined) return;
   const canKeep =
-    partial !== undefined && !partial.keeps && !steps.some((step) => abortsTransaction(plan, step) && mayFail(step));
-  if (
-    canKeep &&
-    !plan.isJoined &&
-    answerTo(plan, 'closed') === undefined &&
+    partial !== undefined &&
+    !partial.keeps &&
     answerTo(plan, 'throw') === undefined &&
-    steps.every((step) => !mayFail(step) || followsAllWork(plan, step))
-  )
-    return keepWork(plan, cause);
-  const answer = ask(
-    plan,
-    ['closed'],
-    `${describe(clause)} goes on after an error, as from ${describe(cause)}. The scope would then have rolled its writes back and closed the entity manager. Can the code that follows do without it? If not, move the 'try' into the scope, or call 'resetManager' there.`,
-    [
-      {
-        value: 'yes',
-        text: "After such an error the writes are undone, and every later 'persist' or 'flush' of this request or command throws. A failure that the code records is lost, and so are the remaining rounds of a loop.",
-      },
-      ...(canKeep && answerTo(plan, 'throw') === undefined ? [KEEP] : []),
-    ],
-  );
-  if (canKeep) partial.keeps = answer === KEEP.value;
+    !steps.some((step) => abortsTransaction(plan, step) && mayFail(step));
+  const question: Decision = {
+    id: idOf(plan, 'closed'),
+    text: `${describe(clause)} goes on after an error, as from ${describe(cause)}. The scope would then have rolled its writes back and closed the entity manager. Can the code that follows do without it? If not, move the 'try' into the scope, or call 'resetManager' there.`,
+    choices: canKeep ? [CLOSE, KEEP] : [CLOSE],
+  };
+  const keeps =
+    canKeep && !plan.isJoined ? assumeKeep(plan, question, cause) : plan.verdict.decide(question) === KEEP.value;
+  if (canKeep) partial.keeps = keeps;
 }
+
+const CLOSE = {
+  value: 'yes',
+  text: "After such an error the writes are undone, and every later 'persist' or 'flush' of this request or command throws. A failure that the code records is lost, and so are the remaining rounds of a loop.",
+};
 
 function abortsTransaction({ code }: ScopePlan, { kind, transactions }: Step): boolean {
   return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;

@@ -1,10 +1,15 @@
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../../core/group.js';
+import type { Choice } from '../../../core/outcome.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
+import type { Decision } from '../../engine/verdict.js';
+import { outsideEffectOf } from '../trace/outside-effects.js';
 import { contains, describe, type Located } from '../source/nodes.js';
 import { catchAround, isWrite, mayPrecede, picking, rootOf, viaText, type Step } from '../trace/steps.js';
+import { findDeferrals } from './deferral.js';
+import { isHarmlessRead } from './outside-reads.js';
 import { followsOpenWrite, statementsAround, type CommitPoint } from './partial-commits.js';
-import { answerTo, ask, type ScopePlan } from './plan-state.js';
+import { answerTo, idOf, type ScopePlan } from './plan-state.js';
 
 const INSIDE = {
   value: 'inside',
@@ -16,6 +21,18 @@ const COMMIT_BEFORE = {
   text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
 };
 
+const LATE_FAILURE = 'If it fails, the caller still gets the error, but the messages after it are sent.';
+
+const AFTER = {
+  value: 'after',
+  text: `It runs after the commit, in the old order. The relay does not wait for it. ${LATE_FAILURE}`,
+};
+
+const AS_TODAY = {
+  value: COMMIT_BEFORE.value,
+  reason: 'The call then finds the earlier writes committed, as it does today, and no rollback can undo them.',
+};
+
 const QUESTION =
   'can run after a write and may reach outside the process. May that happen inside the transaction? If not, move it after the last publish.';
 
@@ -24,20 +41,55 @@ export function checkExternalCalls(plan: ScopePlan): void {
   const calls = plan.steps.filter(
     (each) => (each.kind === 'external' || each.kind === 'lock') && catchAround(each) === undefined,
   );
+  const groups = groupBy(calls, (step) => callName(rootOf(step)));
   const rest = new Map<string, readonly Step[]>();
-  for (const [name, group] of groupBy(calls, (step) => callName(rootOf(step)))) {
+  for (const [name, group] of groups) {
     const late = group.filter((step) => followsOpenWrite(plan, step));
     if (late.length === 0) continue;
     const points = findCommitPoints(plan, late);
     if (points.length === 0 && answerTo(plan, 'external', name) !== INSIDE.value) rest.set(name, late);
-    else if (askAbout(plan, name, [late], points.length > 0) === COMMIT_BEFORE.value)
+    else if (decideAlone(plan, name, late, points.length > 0) === COMMIT_BEFORE.value)
       plan.partial?.points.push(...points);
   }
-  // The id tells which calls an answer was given for.
-  if (rest.size > 0) askAbout(plan, joinNames([...rest.keys()]), [...rest.values()], false);
+  // The id tells which calls an answer was given for. An answer for all of them overrides their defaults.
+  const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === INSIDE.value;
+  const open = isAnswered ? rest : takeDefaults(plan, rest);
+  if (open.size > 0) plan.verdict.decide(toQuestion(plan, joinNames([...open.keys()]), [...open.values()]));
   const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
   if (early.length > 0)
     plan.verdict.notes.add(`The transaction is already open, with nothing written, during ${listOf(early)}.`);
+}
+
+type CallsByName = ReadonlyMap<string, readonly Step[]>;
+
+/** Places the calls that need no question, and returns the others. */
+function takeDefaults(plan: ScopePlan, calls: CallsByName): CallsByName {
+  const deferrals = findDeferrals(plan, [...calls.values()].flat());
+  plan.partial?.deferrals.push(...deferrals);
+  const open = new Map<string, readonly Step[]>();
+  for (const [name, group] of calls) {
+    const own = deferrals.filter(({ steps }) => group.some((step) => steps.includes(step)));
+    const waiting = group.filter((step) => own.some(({ steps }) => steps.includes(step)));
+    const staying = group.filter((step) => !waiting.includes(step));
+    if (waiting.length > 0) {
+      const failure = own.some(({ mayThrow }) => mayThrow) ? ` ${LATE_FAILURE}` : '';
+      const note = `${listOf(waiting)} runs after the commit, in the old order. The relay does not wait for it.${failure}`;
+      plan.verdict.assume(toQuestion(plan, name, [waiting], AFTER), AFTER.value, note);
+    }
+    if (!staying.every((step) => isHarmlessRead(plan, step))) open.set(name, staying);
+    else if (staying.length > 0) decideAlone(plan, name, staying, false);
+  }
+  return open;
+}
+
+function decideAlone(plan: ScopePlan, name: string, calls: readonly Step[], canCommit: boolean): string {
+  const question = toQuestion(plan, name, [calls], ...(canCommit ? [COMMIT_BEFORE] : []));
+  if (!calls.every((step) => isHarmlessRead(plan, step)))
+    return plan.verdict.decide(canCommit ? { ...question, recommended: AS_TODAY } : question);
+  const reads = calls.filter((step) => outsideEffectOf(plan.code, step) !== 'none');
+  if (reads.length === 0 && answerTo(plan, 'external', name) === undefined) return INSIDE.value;
+  const note = `${listOf(reads)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`;
+  return plan.verdict.assume(question, INSIDE.value, note);
 }
 
 function joinNames([first = '', ...more]: readonly string[]): string {
@@ -45,13 +97,18 @@ function joinNames([first = '', ...more]: readonly string[]): string {
   return more.length === 0 ? first : `${first.replace(/-$/, '')}-${hash}`;
 }
 
-function askAbout(plan: ScopePlan, name: string, groups: readonly (readonly Step[])[], canCommit: boolean): string {
+function toQuestion(
+  plan: ScopePlan,
+  name: string,
+  groups: readonly (readonly Step[])[],
+  ...others: readonly Choice[]
+): Decision {
   const places = new Map(groups.toReversed().map((group) => [listOf(group), viaText(group[0] as Step)]));
   const text = [...places]
     .map((parts) => parts.join(''))
     .reverse()
     .join(' and ');
-  return ask(plan, ['external', name], `${text} ${QUESTION}`, canCommit ? [INSIDE, COMMIT_BEFORE] : [INSIDE]);
+  return { id: idOf(plan, 'external', name), text: `${text} ${QUESTION}`, choices: [INSIDE, ...others] };
 }
 
 const writesAndPublishes = picking('flush', 'statement', 'publish');

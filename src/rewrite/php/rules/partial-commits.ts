@@ -11,9 +11,20 @@ export interface CommitPoint {
   readonly side: 'before' | 'after';
 }
 
+/** A statement that goes into an `afterCommit()`. */
+export interface Deferral {
+  readonly statement: PhpNode;
+  readonly steps: readonly Step[];
+  /** The variables that it reads, with the `$`. */
+  readonly uses: readonly string[];
+  /** Whether the error of one of its calls can leave it. */
+  readonly mayThrow: boolean;
+}
+
 /** What the rules of one scope have decided so far. */
 export interface PartialCommits {
   readonly points: CommitPoint[];
+  readonly deferrals: Deferral[];
   keeps: boolean;
 }
 

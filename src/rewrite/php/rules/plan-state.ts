@@ -40,6 +40,11 @@ export function ask(
   return verdict.ask(questionId(kind, subject.file, subject.name, ...details), text, choices);
 }
 
+/** Returns the id of a question about the handler. */
+export function idOf({ subject }: Plan, kind: string, ...details: readonly string[]): string {
+  return questionId(kind, subject.file, subject.name, ...details);
+}
+
 /** Returns the answer that was given to a question about the handler, without asking it. */
 export function answerTo({ subject, verdict }: Plan, kind: string, ...details: readonly string[]): string | undefined {
   return verdict.answerTo(questionId(kind, subject.file, subject.name, ...details));

@@ -4,13 +4,19 @@ import { readClass } from '../../../templates/symfony/layout.js';
 import type { Plan } from './plan-state.js';
 
 /** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
-export function hasCurrentScopes({ code }: Plan): boolean {
+export function hasCurrentScopes(plan: Plan): boolean {
+  return hasMethod(plan, 'commitSoFar', ['Outbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php']);
+}
+
+export function hasAfterCommit(plan: Plan): boolean {
+  return hasMethod(plan, 'afterCommit', ['Outbox.php', 'Scope/Scopes.php']);
+}
+
+function hasMethod({ code }: Plan, name: string, files: readonly string[]): boolean {
   const { workspace, service } = code.context;
   return (
     !hasSymfonyCode(workspace, service, 'outbox') ||
-    ['Outbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php'].every((file) =>
-      readClass(workspace, service, file)?.includes('function commitSoFar('),
-    )
+    files.every((file) => readClass(workspace, service, file)?.includes(`function ${name}(`))
   );
 }
 

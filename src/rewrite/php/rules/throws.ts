@@ -1,4 +1,5 @@
 import { oncePerObject } from '../../../core/memo.js';
+import type { Decision } from '../../engine/verdict.js';
 import { describe, findAll, nameOf, unwrap } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
@@ -17,7 +18,7 @@ import {
 } from '../trace/steps.js';
 import { findOuterTransactions } from './callers.js';
 import { followsOpenWrite } from './partial-commits.js';
-import { answerTo, ask, type ScopePlan } from './plan-state.js';
+import { answerTo, ask, idOf, type ScopePlan } from './plan-state.js';
 
 /** Errors that show a fault of the program. Nobody relies on the write before one of them. */
 const FAULTS = /^(?:Logic|InvalidArgument|UnexpectedValue|BadMethodCall|OutOfRange|Length)Exception$|^\w*Error$/;
@@ -30,7 +31,7 @@ export const KEEP = {
   text: 'After an error, the scope commits what was written and dispatched so far and throws the error on. An error between a write and its publish still leaves that write without its event, and one between a publish and its flush the event without its write, as it does today; a crash does neither. A deadlock, a lost connection, or on PostgreSQL a failed query outside a flush, still rolls everything back and closes the entity manager, and a write or a dispatch after it throws an error of its own.',
 };
 
-/** Decides whether an error rolls the work back. It asks unless the code shows that the work has to stand. */
+/** Decides whether an error rolls the work back. The work stands, as it does today, wherever the scope can keep it. */
 export function checkThrows(plan: ScopePlan): void {
   const { steps, partial } = plan;
   if (partial?.keeps === true) return;
@@ -51,22 +52,24 @@ export function checkThrows(plan: ScopePlan): void {
     recording === undefined
       ? 'can run after a write or a publish, which stands today. May it roll that back?'
       : "is in a 'finally', so it also writes after an error, and that write stands today. May the error roll it back?";
-  const answer = ask(
-    plan,
-    ['throw'],
-    `${describe(first)}${viaText(first)} ${question}`,
-    partial === undefined ? [ROLL_BACK] : [ROLL_BACK, KEEP],
-  );
-  if (partial !== undefined) partial.keeps = answer === KEEP.value;
+  const text = `${describe(first)}${viaText(first)} ${question}`;
+  if (partial === undefined) ask(plan, ['throw'], text, [ROLL_BACK]);
+  else partial.keeps = assumeKeep(plan, { id: idOf(plan, 'throw'), text, choices: [ROLL_BACK, KEEP] }, first);
 }
 
-export function keepWork({ partial, verdict }: ScopePlan, cause: Step): void {
+/** Returns true unless the owner has chosen the rollback. */
+export function assumeKeep({ verdict }: ScopePlan, question: Decision, cause: Step): boolean {
+  const note = `The scope has 'keep: true' because of ${describe(cause)}. ${KEEP.text} A rollback is the stricter choice.`;
+  return verdict.assume(question, KEEP.value, note) === KEEP.value;
+}
+
+function keepWork({ partial, verdict }: ScopePlan, cause: Step): void {
   if (partial !== undefined) partial.keeps = true;
   verdict.notes.add(`The scope has 'keep: true' because of ${describe(cause)}. ${KEEP.text}`);
 }
 
 /** Whether an error at a step can only come after the writes and their messages. */
-export function followsAllWork({ steps }: ScopePlan, step: Step): boolean {
+function followsAllWork({ steps }: ScopePlan, step: Step): boolean {
   const publishes = publishesAmong(steps);
   return (
     catchAround(step) === undefined &&

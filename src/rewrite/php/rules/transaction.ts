@@ -31,8 +31,10 @@ export function checkTransaction(plan: ScopePlan): void {
   checkCaughtFlushes(plan, DATABASE_ERRORS);
   checkBatches(plan);
   checkExternalCalls(plan);
-  checkThrows(plan);
-  checkClosedManager(plan);
+  const deferred = new Set(plan.partial?.deferrals.flatMap(({ steps }) => steps));
+  const rest = deferred.size === 0 ? plan : { ...plan, steps: plan.steps.filter((step) => !deferred.has(step)) };
+  checkThrows(rest);
+  checkClosedManager(rest);
 }
 
 function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {

@@ -11,14 +11,14 @@ import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult, type ScopeMethod } from './scope.js';
-import { planCaptures, wrapRegion } from '../source/closure.js';
+import { closureHead, planCaptures, wrapRegion } from '../source/closure.js';
 import { Imports } from '../source/imports.js';
 import { contains, type Located } from '../source/nodes.js';
 import { referenceTakers } from '../source/references.js';
 import type { Region } from '../source/region.js';
 import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
 import { hasCurrentScopes, requireGenerated } from '../rules/run-time.js';
-import { indentAt, indentUnit, insert, startsLine, withComments } from '../source/layout.js';
+import { indentableLines, indentAt, indentUnit, insert, replace, startsLine, withComments } from '../source/layout.js';
 import { classAround } from '../source/project.js';
 import { isThroughPort } from './ports.js';
 import { rewriteClientCalls } from './client-edits.js';
@@ -57,7 +57,12 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
     if (scope.messages.length === 0 && verdict.reasons.length === 0) requireGenerated(plan, 'Outbox.php');
     return {
       scope,
-      edits: [...wrapRegion(each.region, captures, [wrapper]), ...insertCommits(each, injector), ...edits],
+      edits: [
+        ...wrapRegion(each.region, captures, [wrapper]),
+        ...insertCommits(each, injector),
+        ...deferStatements(each, injector),
+        ...edits,
+      ],
     };
   });
   const scopes = planned.map(({ scope }) => scope);
@@ -89,7 +94,7 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   }
   const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
     ...toScopePlan(plan, handler, region, findings),
-    partial: hasCurrentScopes(plan) ? { points: [], keeps: false } : undefined,
+    partial: hasCurrentScopes(plan) ? { points: [], deferrals: [], keeps: false } : undefined,
   }));
   if (plans === undefined) return null;
   checkFlushingCallers(plan, handler);
@@ -107,6 +112,22 @@ function insertCommits({ region: { file, start }, partial }: ScopePlan, injector
     return side === 'before' ? insert(file, range.start, call + gap) : insert(file, range.end, gap + call);
   });
   return [...new Map(edits.map((edit) => [edit.start, edit])).values()];
+}
+
+function deferStatements({ region: { file, start }, partial }: ScopePlan, injector: Injector): readonly Edit[] {
+  return (partial?.deferrals ?? []).flatMap(({ statement, uses }) => {
+    const call = `${injector.use('Outbox')}->afterCommit(`;
+    const last = { start: statement.end - 1, end: statement.end };
+    if (statement.type === 'expression_statement')
+      return [insert(file, statement.start, `${call}fn () => `), replace(file, last, ');')];
+    const unit = indentUnit(file);
+    const line = `\n${indentAt(file.text, statement.start)}${startsLine(file.text, start) ? unit : ''}`;
+    return [
+      insert(file, statement.start, `${call}${closureHead(uses, 'void')}${line}${unit}`),
+      ...indentableLines(file, statement).map((offset) => insert(file, offset, unit)),
+      replace(file, last, `${file.text.charAt(last.start)}${line}});`),
+    ];
+  });
 }
 
 function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {

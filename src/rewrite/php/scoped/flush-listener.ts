@@ -48,7 +48,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     ask(plan, [kind], text, [choice]);
   }
   askAboutOwnTransactions(plan);
-  const partial = { points: [], keeps: true };
+  const partial = { points: [], deferrals: [], keeps: true };
   return {
     ...plan,
     region,

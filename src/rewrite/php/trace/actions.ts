@@ -16,8 +16,9 @@ import {
 import type { PhpCode } from './code.js';
 import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
-import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow } from './external-calls.js';
+import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
 import { dropsLock, isDrop, lockUseOf } from './locks.js';
+import { outsideEffectOf } from './outside-effects.js';
 import type { Frame, StepKind } from './steps.js';
 
 /** A step, or something whose steps depend on the trace. */
@@ -117,7 +118,8 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
-  if (name === 'commitSoFar') return [];
+  if (name === 'commitSoFar' || (name === 'afterCommit' && /outbox/i.test(receiverClass(code, call, resolved) ?? '')))
+    return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];
   const isDoctrine = isOfDoctrine(call, resolved);
@@ -129,6 +131,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   const read: readonly Effect[] = READS.test(name) && (isDoctrine || isOfRepository(resolved)) ? ['read'] : [];
   if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
   if (isExternal(code, call, resolved)) return [...read, 'external'];
+  if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
   if (changesEntity(call, resolved)) return [...read, 'change'];
   return mayThrow(call, resolved) ? [...read, 'library'] : read;
 }

@@ -41,6 +41,8 @@ export type StepKind =
   | 'statement'
   /** A query that only reads. */
   | 'read'
+  /** A read of a cache pool. */
+  | 'cache-read'
   | 'publish'
   /** A mail that goes through a transport of Messenger. */
   | 'mail'

@@ -22,6 +22,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public ?string $fault = null;
     public array $sent = [];
     public array $external = [];
+    public array $inTransaction = [];
 
     /** For each open transaction or savepoint, how many messages had been sent when it began. */
     private array $marks = [];
@@ -37,7 +38,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
 
     public function start(?string $fault): void
     {
-        [$this->fault, $this->sent, $this->external, $this->marks] = [$fault, [], [], []];
+        [$this->fault, $this->sent, $this->external, $this->inTransaction, $this->marks] = [$fault, [], [], [], []];
     }
 
     public function send(Envelope $envelope): Envelope
@@ -73,12 +74,22 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
 
             public function request(string $method, string $url, array $options = []): mixed
             {
-                $step = basename($url);
-                $this->recorder->external[] = $step;
+                $this->recorder->call(basename($url));
 
-                return $this->recorder->fault === "external $step" ? throw new \RuntimeException('The service is down.') : null;
+                return null;
             }
         };
+    }
+
+    public function call(string $step): void
+    {
+        $this->external[] = $step;
+        if ($this->connection->isTransactionActive()) {
+            $this->inTransaction[] = $step;
+        }
+        if ($this->fault === "external $step") {
+            throw new \RuntimeException('The service is down.');
+        }
     }
 
     /** Marks the messages that were sent in work that is rolled back. */

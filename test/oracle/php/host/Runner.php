@@ -42,6 +42,7 @@ final class Runner
             'items' => $this->connection->fetchFirstColumn("SELECT label FROM item WHERE label <> 'seed' ORDER BY label"),
             'sent' => $this->recorder->sent,
             'external' => $this->recorder->external,
+            'inTransaction' => $this->recorder->inTransaction,
         ];
 
         $this->recorder->start(null);

@@ -17,6 +17,10 @@ if (!interface_exists(HttpClientInterface::class)) {
 }
 require __DIR__.'/Recorder.php';
 require __DIR__.'/Runner.php';
+require __DIR__.'/Client.php';
+foreach (Oracle\Client::TYPES as $type) {
+    class_alias(Oracle\Client::class, $type);
+}
 
 final class OracleKernel extends Kernel
 {
@@ -29,6 +33,9 @@ final class OracleKernel extends Kernel
     {
         $container->register(Oracle\Recorder::class)->setAutowired(true)->addTag('messenger.transport_factory');
         $container->register(HttpClientInterface::class, HttpClientInterface::class)->setFactory([new Reference(Oracle\Recorder::class), 'httpClient']);
+        foreach (Oracle\Client::TYPES as $type) {
+            $container->register($type, Oracle\Client::class)->setAutowired(true);
+        }
         $container->register(Runner::class)->setAutowired(true)->setPublic(true);
         $container->register('logger', Psr\Log\NullLogger::class);
         $container->setAlias(Psr\Log\LoggerInterface::class, 'logger');
