@@ -86,8 +86,9 @@ describe('of several pools', () => {
     const { joins, questions, run } = withPools(`export const db = new Pool();\n${west}`, orders);
     expect(joins()).toEqual([expect.stringContaining('db = joinPool(')]);
     expect(await questions()).toBeNull();
-    await run('migration', 'outbox', '--write');
-    expect((await run('rewrite', 'place', '--to', 'dual-publish')).notes.join()).toContain('use the joined pool');
+    await run('init');
+    await run('migration', 'outbox', '--tool', 'sql', '--write');
+    expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain('use the joined pool');
   });
 
   it('a query is a question if the owner has joined another one', async () => {

@@ -151,9 +151,9 @@ describe('a command line and the options it becomes', () => {
       { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' },
     ],
     [
-      'rewrite a --to dual-publish --answer b=yes --answer c=no',
+      'rewrite a --to dual-publish --answer b=yes --answer c=no --accept d',
       'rewrite',
-      { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'] },
+      { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'], accept: ['d'] },
     ],
     ...['init', 'plan', 'ci', 'relay', 'update', 'status', 'check'].map(
       (name) => [`${name} ${gitFlags}`, name, { ...usual, ...gitOptions }] as const,
@@ -180,9 +180,9 @@ describe('a command line and the options it becomes', () => {
       { ...usual, subscriber: 'Mail.onPlaced', branch: 'b', pr: true, allowDirty: true },
     ],
     [
-      'inbox a --answer b=yes --idempotent harmless',
+      'inbox a --answer b=yes --accept d --idempotent harmless',
       'inbox',
-      { ...usual, subscriber: 'a', answer: ['b=yes'], idempotent: 'harmless' },
+      { ...usual, subscriber: 'a', answer: ['b=yes'], accept: ['d'], idempotent: 'harmless' },
     ],
     ['status --connect http://127.0.0.1:8083', 'status', { ...usual, connect: 'http://127.0.0.1:8083' }],
     ['inbox Mail.onPlaced --undo', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', undo: true }],

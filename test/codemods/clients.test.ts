@@ -114,7 +114,7 @@ export class Orders {
     const more = { ...files, 'src/class.ts': injected };
     expect(Object.values(await verdicts(['@prisma/client'], setup, work, more))).toEqual(['', '', '']);
     expect(await verdicts(['@prisma/client'], setup, work, { ...more, ...unjoined })).toEqual({
-      extended: 'database? hook',
+      extended: 'hook',
       plain: 'database?',
       'Orders.place': 'database? extension?',
     });

@@ -42,8 +42,8 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
 
 /** Whether the source shows a sign that one of these queries uses a pool other than the joined one. */
 export function pointsToOtherPool({ code }: PlanState, queries: readonly QueryStep[]): boolean {
-  const { chosen, others, isSingle } = choosePool(code);
-  if (chosen.length === 0 || !isSingle) return true;
+  const { chosen, others, isSingle, hasRival } = choosePool(code);
+  if (chosen.length === 0 || !isSingle || hasRival) return true;
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return true;
   return queries.some((step) => {
     const root = rootOf(code, step);
