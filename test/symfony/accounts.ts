@@ -19,6 +19,7 @@ class ${name}
 
 /** A parent, its child, a repository, and a table with a time from the database. They go beside the shop's files. */
 export const accountFiles: Record<string, string> = {
+  'queries/latest.sql': 'SELECT * FROM history ORDER BY created_at DESC; SELECT * FROM visits ORDER BY at DESC',
   ...entity(
     'Account',
     '#[ORM\\Column] public int $balance = 0; public function add(int $amount): void { $this->balance += $amount; }',

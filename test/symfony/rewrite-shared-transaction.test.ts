@@ -62,6 +62,7 @@ const postgresCases: readonly Case[] = [
   { name: 'a read by id after an insert', body: `${LOG} $this->db->fetchOne('SELECT state FROM history WHERE id = ?', [$a]);`, outcome: '' },
   { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: '' },
   { name: 'two rows with now()', body: `foreach ([$a, $b] as $id) { $this->db->executeStatement('INSERT INTO visits VALUES (?, now())', [$id]); }`, outcome: 'time?' },
+  { name: 'two rows that nothing orders by their time', body: "$this->db->executeStatement('INSERT INTO pings VALUES (now())');".repeat(2), outcome: '' },
   { name: 'two rows with a time from PHP', body: "$this->db->insert('history', ['created_at' => date('c')]);".repeat(2), outcome: '' },
   { name: 'two entities without a time', body: `${CHILD} ${FLUSH}`.repeat(2), outcome: '' },
 ];
