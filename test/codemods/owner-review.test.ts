@@ -75,7 +75,8 @@ test("the flush at the end of MikroORM's transaction counts as a write", async (
     'src/orders.ts': `import { EntityManager } from '@mikro-orm/core';
 import { Queue } from 'bullmq';
 const queue = new Queue('mail');
-export async function place(em: EntityManager, order: object) {
+declare const em: EntityManager;
+export async function place(order: object) {
   await em.transactional(async (inner) => { inner.persist(order); });
   ${pay}
   await queue.add('placed', order);
