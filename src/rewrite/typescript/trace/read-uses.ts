@@ -5,10 +5,11 @@ import { isLogging } from './external-calls.js';
 import { levelsOf, type Level, type Step } from './trace.js';
 
 const MAX_DEPTH = 40;
+const THROWS_IF_EMPTY = /or(?:Fail|Throw)|rejectOnEmpty|throwIfNotFound|\.one(?:OrNone)?\(/i;
 
 /** Whether the handler does more with the result of a read than return or log it. In doubt it does. */
 export function isInspected(read: Step): boolean {
-  return isUsed(read.node, levelsOf(read), 0);
+  return THROWS_IF_EMPTY.test(read.node.getText()) || isUsed(read.node, levelsOf(read), 0);
 }
 
 function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolean {
