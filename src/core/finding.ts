@@ -1,5 +1,5 @@
 import type { HeuristicId } from './heuristic.js';
-import type { CallSite, Place, Span } from './place.js';
+import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
 
 /** Order of commit and publish: see the glossary in docs/migration-guide.md. */
 export type FindingKind = 'lost-event' | 'phantom-event';
@@ -274,6 +274,17 @@ export interface FunctionRef {
  */
 export function isForOutbox({ publish, confidence }: Pick<Finding, 'publish' | 'confidence'>): boolean {
   return publish.transport !== 'in-process' && confidence !== 'low';
+}
+
+/** Returns a finding that is for the outbox: the given one, or the one in which a listener passes its event to a broker. */
+export function brokerFindingOf(all: readonly Finding[], finding: Finding): Finding | undefined {
+  if (isForOutbox(finding)) return finding;
+  return all.find(
+    (other) =>
+      isForOutbox(other) &&
+      isSameSpan(other.handler.span, finding.handler.span) &&
+      other.publish.path.some(({ span }) => isSameSpan(span, finding.publish.span)),
+  );
 }
 
 /** Returns the name under which subscribers and the outbox know an event, or null if the code does not tell. */

@@ -29,3 +29,8 @@ export function isWithin(inner: Span, outer: Span): boolean {
 export function isSameSpan(a: Span, b: Span): boolean {
   return a.start === b.start && a.end === b.end && a.file === b.file;
 }
+
+/** Returns -1 for a span before another one of its file, 0 for one inside it, and 1 for any other. */
+export function sideOf(span: Span, other: Span): -1 | 0 | 1 {
+  return isWithin(span, other) ? 0 : span.end <= other.start ? -1 : 1;
+}

@@ -4,6 +4,7 @@ import type { Question, Reason } from '../core/outcome.js';
 import type { CallSite } from '../core/place.js';
 import { passedOver, type ScanResult } from '../core/report.js';
 import { stackSentence } from '../core/stacks.js';
+import { isOneOff, splitOneOffs } from '../core/one-off.js';
 
 /** Whether a finding can be rewritten, and why not. */
 export interface RewriteVerdict {
@@ -43,7 +44,9 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
       parsed: result.stats.parsed,
       milliseconds: Math.round(result.stats.milliseconds),
     },
-    findings: result.findings.map((finding) => toJsonFinding(finding, rewriteOf(finding))),
+    findings: splitOneOffs(result.findings)
+      .flat()
+      .map((finding) => toJsonFinding(finding, rewriteOf(finding))),
     safe: result.safe.map(toJsonSafe),
     subscribers: result.subscribers.map(toJsonSubscriber),
     ...(result.outboxes === undefined ? {} : { outboxes: result.outboxes.map(toJsonOutbox) }),
@@ -104,6 +107,7 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     })),
     witness: witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
     stage,
+    ...(isOneOff(finding) ? { oneOff: true } : {}),
     ...(partialCommits === undefined ? {} : { partialCommits }),
     rewrite: {
       possible: rewrite.possible,

@@ -6,12 +6,15 @@ import { byFile, count, countFigures, figuresSentence, statsSentence } from './f
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
 import { describeSafe } from './rules.js';
+import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 /** A report for a wiki, an issue or a pull request. */
 export function renderMarkdown(result: ScanResult): string {
   const parts = ['# Dual writes', `${figuresSentence(countFigures(result))} ${statsSentence(result)}`];
   parts.push(...remarksOf(result).map(escapeText));
-  for (const [file, findings] of byFile(result.findings)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
+  const [served, oneOffs] = splitOneOffs(result.findings);
+  for (const [file, findings] of byFile(served)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
+  if (oneOffs.length > 0) parts.push(`## ${ONE_OFF_TITLE}`, ...oneOffs.map(findingText));
   if (result.safe.length > 0) {
     const rows = result.safe.map(({ file, line, bus, reason, heuristic }) => [
       code(`${file}:${line}`),

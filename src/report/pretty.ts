@@ -9,6 +9,7 @@ import { codeLine } from './excerpt.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
 import { cut, link, pad, printable, type TextStyle } from './text.js';
+import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 export interface PrettyOptions {
   readonly style: TextStyle;
@@ -40,7 +41,9 @@ interface Layout extends PrettyOptions {
 
 /** What a person sees: handlers by file, each with the lines that matter, then the numbers. */
 export function renderPretty(result: ScanResult, options: PrettyOptions): string {
-  return [renderWitnesses(result.findings, options), summary(result, options)]
+  const [served, oneOffs] = splitOneOffs(result.findings);
+  const title = oneOffs.length === 0 ? '' : options.style.bold(ONE_OFF_TITLE);
+  return [renderWitnesses(served, options), title, renderWitnesses(oneOffs, options), summary(result, options)]
     .filter((part) => part !== '')
     .join('\n\n');
 }

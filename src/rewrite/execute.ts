@@ -1,6 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
-import { isForOutbox, type Finding, type Subscriber } from '../core/finding.js';
+import { brokerFindingOf, type Finding, type Subscriber } from '../core/finding.js';
 import type { CodemodResult, Question, Reason } from '../core/outcome.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
@@ -20,6 +20,7 @@ import { changed, toChanges, type Promised } from './engine/proof.js';
 import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { breakLongLines } from './typescript/captured/long-lines.js';
+import { KEPT_INDENT } from './typescript/captured/long-span.js';
 
 /** A rewrite that is proved, or the reasons why there is none. */
 export interface Prepared {
@@ -187,7 +188,12 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   };
 }
 
-async function format(workspace: Workspace, plain: readonly Change[]): Promise<readonly Change[]> {
+async function format(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  // The formatter skips a long scope, and so the line with its options.
+  const count = (text: string | null): number => text?.split(KEPT_INDENT).length ?? 1;
+  const plain = changes.map((each) =>
+    count(each.after) > count(each.before) ? breakLongLines(workspace, each) : each,
+  );
   const formatted = await formatChanges(workspace, plain);
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
   const broken = formatted.map((change) => (plain.includes(change) ? breakLongLines(workspace, change) : change));
@@ -239,11 +245,11 @@ export interface RewritePreview {
 }
 
 export function previewRewrite(input: RewriteInput, finding: Finding, wishes: RewriteWishes = {}): RewritePreview {
-  const findings: HandlerFindings | null = isForOutbox(finding)
-    ? findingsOfHandler(input.analysis, finding)
-    : [finding];
+  const subject = brokerFindingOf(input.analysis.result.findings, finding);
+  const findings: HandlerFindings | null =
+    subject === undefined ? [finding] : findingsOfHandler(input.analysis, subject);
   if (findings === null) return { possible: false, reasons: [], patch: '' };
-  const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
+  const to = (subject ?? finding).stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const { result, codemod } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
   const shown = preview(input.workspace, result, finding.handler);
   return codemod === PLAIN_TRANSACTION ? { ...shown, needsNoOutbox: true } : shown;

@@ -46,6 +46,7 @@ import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from
 import { isJoined } from '../workspace/joins.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
 import { withExplicitCode } from './typescript/trace/generated-imports.js';
+import { MAX_INDENTED_LINES } from './typescript/captured/long-span.js';
 
 /** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
@@ -98,22 +99,29 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
     return planned === captured ? asCaptured(captured, 'Its publisher is captured already.', context) : planned;
   }
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
-  // The explicit form ends by removing the call of a wrapper. The captured one keeps whatever else the wrapper does.
-  // It also takes the destination from the call, where the explicit one would leave a route for the user to write.
-  if (
-    explicit?.result.kind === 'edits' &&
-    context.form === null &&
-    (explicit.result.edits.some(addsUnresolvedRoute) || !onlyPublishes(findings, context))
-  ) {
+  const advantage =
+    explicit?.result.kind === 'edits' && context.form === null
+      ? advantageOfCapture(explicit.result.edits, findings, context)
+      : null;
+  if (advantage !== null) {
     const result = dualPublishScope.plan(findings, context);
-    const why = 'It keeps what the publisher does besides, and takes the destination from the call.';
-    if (result.kind === 'edits') return asCaptured({ codemod: dualPublishScope.id, result }, why, context);
+    if (result.kind === 'edits') return asCaptured({ codemod: dualPublishScope.id, result }, advantage, context);
   }
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
   const why = explicit?.result.kind === 'skip' ? explicit.result.reason.message : NOT_FOR_EXPLICIT;
   const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
   return asCaptured(withExplicitCause(captured, explicit), why, context);
+}
+
+/** Returns why the captured form is better than these edits of the explicit one, or null. */
+function advantageOfCapture(edits: readonly Edit[], findings: HandlerFindings, context: CodemodContext): string | null {
+  // The explicit form ends by removing the call of a wrapper, and may leave a route for the user to write.
+  if (edits.some(addsUnresolvedRoute) || !onlyPublishes(findings, context))
+    return 'It keeps what the publisher does besides, and takes the destination from the call.';
+  const indented = edits.filter(({ text }) => /^[ \t]+$/.test(text)).length;
+  const hasAggregate = context.aggregate.id !== null || context.aggregate.type !== null;
+  return indented > MAX_INDENTED_LINES && !hasAggregate ? 'It keeps the diff short.' : null;
 }
 
 const NOT_FOR_EXPLICIT = 'The explicit form does not know its language, ORM or client.';

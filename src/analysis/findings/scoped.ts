@@ -8,7 +8,7 @@ import {
   type StoredEvent,
   type Write,
 } from '../../core/finding.js';
-import { isWithin, type Span } from '../../core/place.js';
+import { isWithin, sideOf, type Span } from '../../core/place.js';
 import type { JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
@@ -27,7 +27,8 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
   for (const finding of all) {
-    const scope = scopeOf(finding, calls, joinsAtPool);
+    const whole = scopeOf(finding, calls, joinsAtPool);
+    const scope = whole ?? scopeOf(withinRound(finding, calls), calls, joinsAtPool);
     if (scope === undefined) {
       findings.push(finding);
       continue;
@@ -64,6 +65,17 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
     });
   }
   return { findings, safe, stored };
+}
+
+/** Where each round of a loop has a scope, an event belongs to the writes on its own side: before, in or after the loop. */
+function withinRound(finding: Finding, { scopes }: ScopeCalls): Finding {
+  const { handler, publish } = finding;
+  const rounds = [...scopes.values()].flatMap(({ round }) => (round && isWithin(round, handler.span) ? round : []));
+  const sectionOf = (effect: Publish | Write): string => {
+    const { span } = [...effect.path, effect].find((site) => isWithin(site.span, handler.span)) ?? effect;
+    return rounds.map((round) => sideOf(span, round)).join();
+  };
+  return { ...finding, writes: finding.writes.filter((write) => sectionOf(write) === sectionOf(publish)) };
 }
 
 function findPartialCommits({ publish }: Finding, scope: ScopeCall, { keeping, commits }: ScopeCalls): PartialCommit[] {

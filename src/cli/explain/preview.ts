@@ -1,6 +1,6 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
-import type { Finding, Subscriber } from '../../core/finding.js';
+import { brokerFindingOf, type Finding, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
@@ -89,7 +89,8 @@ export async function createPreview(
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
-    const key = keyOf(finding);
+    const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
+    const key = isShared ? keyOf(finding) : finding.id;
     const found = known.get(key) ?? previewOf(finding);
     known.set(key, found);
     return found;

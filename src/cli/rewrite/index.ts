@@ -22,6 +22,7 @@ import type { Analysed, Job } from './job.js';
 import { eventLabel, handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 import { prepareRewriteOnce } from './prepare.js';
+import { isOneOff } from '../../core/one-off.js';
 
 /** `outboxify rewrite <handler> --to <stage>` and `outboxify rewrite --all` */
 export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
@@ -82,6 +83,7 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
     return facts.handlers
       .filter(({ stage }) => stage === from)
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
+      .filter((finding) => from !== 'legacy' || !isOneOff(finding))
       .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
   });
 }

@@ -3,6 +3,7 @@ import { findingSentence } from '../annotation.js';
 import { count } from '../figures.js';
 import { commandBox, markup, type Markup } from './markup.js';
 import { stepNumber, witnessCode, type LinesOf } from './witness-code.js';
+import { isOneOff } from '../../core/one-off.js';
 
 /** A finding, and what to do about it. */
 export interface FindingCard {
@@ -31,18 +32,26 @@ export function findingsHtml(cards: readonly FindingCard[], linesOf: LinesOf): M
       .map((value) => markup`<option value="${value}">${value}</option>`);
     return markup`<label>${label}<select name="${key}"><option value="">All</option>${options}</select></label>\n`;
   });
+  const ordered = cards.toSorted((a, b) => Number(isOneOff(a.finding)) - Number(isOneOff(b.finding)));
   return markup`<section id="findings"><h2>Findings</h2>
 <form role="search" hidden><label class="search">Search<input type="search" name="text" placeholder="Handler, event, file or id"></label>
 ${selects}<button type="reset">Clear</button></form>
 <p class="meta" role="status">${count(cards.length, 'finding')}</p>
-${cards.map((card) => cardHtml(card, linesOf))}</section>`;
+${ordered.map((card) => cardHtml(card, linesOf))}</section>`;
 }
 
 function cardHtml(card: FindingCard, linesOf: LinesOf): Markup {
   const { finding, service, fix, notes, command } = card;
   const { id, handler, kind, stage, severity, confidence, publish, witness } = finding;
   const event = publish.destination ?? 'destination unknown';
-  const facts = [service, event, publish.bus, `${confidence} confidence`, id].filter((fact) => fact !== '');
+  const facts = [
+    service,
+    isOneOff(finding) ? 'one-off script' : '',
+    event,
+    publish.bus,
+    `${confidence} confidence`,
+    id,
+  ].filter((fact) => fact !== '');
   const searchText = [handler.name, handler.file, ...facts].join(' ').toLowerCase();
   const steps = witness.map(
     (step) =>

@@ -10,6 +10,7 @@ import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 import { evaluate } from '../../interpreter/evaluate.js';
 import { moduleFrame } from '../../interpreter/modules.js';
 import { summarizeFunction } from '../../interpreter/summaries.js';
+import { roundAround } from './scope-rounds.js';
 
 /** A call of `withOutbox`, or a method with its decorator. */
 export interface ScopeCall {
@@ -20,6 +21,8 @@ export interface ScopeCall {
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
   /** Its work returns the name of a `return`, `break` or `continue`, which is taken after the scope. */
   readonly handsOverExit: boolean;
+  /** For a scope in a loop: the calls of one round. */
+  readonly round?: Span | undefined;
 }
 
 export interface ScopeCalls {
@@ -64,7 +67,8 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       return UNKNOWN;
     case 'with-outbox': {
       const events = eventsOf(fieldOf(first, 'events'));
-      const scope = { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events };
+      const round = roundAround(state.program.facts(frame.file), span);
+      const scope = { span, round, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events };
       // An outer scope comes before those inside it.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
       const result = run(second, []);

@@ -24,6 +24,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, wrapSpan } from './wrap.js';
 import { withTrailingReturn } from './trailing-return.js';
 import { canDecorate, decorate } from './decorate.js';
+import { commitEachRound, divideAtLoops } from './round-scopes.js';
 
 /** Puts a `withOutbox` scope around the writes and publishes, enlists the queries and captures the messages. */
 export const dualPublishScope = {
@@ -53,15 +54,18 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
   const callers = code.isJoined ? [] : findTransactionCallers(code, findings);
-  const hosts = callers.length > 0 || fn === null ? callers : [{ fn, anchors: anchorsOf(fn, findings) }];
-  const scopes = hosts.flatMap(({ fn: host, anchors }) => {
+  const hosts =
+    callers.length > 0 || fn === null
+      ? callers.map((caller) => ({ ...caller, own: findings }))
+      : divideAtLoops(code, fn, findings, verdict).map((own) => ({ fn, anchors: anchorsOf(fn, own), own }));
+  const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
     const found = findSpan(code, host, anchors);
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
     if (span === null) return [];
     if ('list' in span) checkMovable(span, verdict);
-    const steps = traceSpan(() => new Tracer(code, findings, verdict), span);
+    const steps = traceSpan(() => new Tracer(code, own, verdict), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
-    const scope = planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits });
+    const scope = planScope({ code, subject: handler, findings: own, host, kind, span, steps, verdict, edits });
     const isDecorated = kind === 'handler' && scope.onError === null && 'list' in span && canDecorate(code, span);
     edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
     edits.loadForLibraries(span.fn, steps);
@@ -111,7 +115,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
     followUps: [
-      scopes.some(({ needs }) => needs.keeps) ? TOGETHER : ALL_OR_NOTHING,
+      scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds) ? TOGETHER : ALL_OR_NOTHING,
       ...verdict.notes,
       ...unseenFieldNotes(code, findings),
       ...bareBodyNotes(code, findings),
@@ -132,6 +136,7 @@ function bareBodyNotes({ project }: Code, findings: HandlerFindings): readonly s
 interface PlannedScope {
   readonly events: readonly ScopeEvent[];
   readonly needs: TransactionNeeds;
+  readonly commitsRounds: boolean;
   /** The callback that gets an error of the scope. */
   readonly onError: string | null;
 }
@@ -158,5 +163,5 @@ function planScope(state: ScopeState): PlannedScope {
   checkService(state);
   checkCallers(state);
   const events = planEvents(state, modes);
-  return { events, needs, onError: checkCatches(state) };
+  return { events, needs, onError: checkCatches(state), commitsRounds: commitEachRound(state) };
 }

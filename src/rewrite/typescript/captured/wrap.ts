@@ -27,6 +27,7 @@ import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
+import { formatterComments, isLongSpan } from './long-span.js';
 
 /** Refuses a span whose meaning would change if it moved into a callback. */
 export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
@@ -171,7 +172,9 @@ export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, t
   ];
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
-  const block = toBlock(body.join(line), indent, style);
+  const isLong = isLongSpan(text.slice(range.start, range.end));
+  const block = isLong ? `{${line}${body.join(line)}${line}}` : toBlock(body.join(line), indent, style);
+  const comments = isLong ? formatterComments(edits.workspace, file).map((each) => each + line) : [];
   const scope =
     promise === null
       ? `${head}${toCall(`async () => ${block}`)}`
@@ -180,7 +183,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, t
   edits.replace(
     file,
     { start: directives[0]?.pos ?? range.start, end: range.end },
-    `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
+    `${comments.join('')}${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
   );
 }
 

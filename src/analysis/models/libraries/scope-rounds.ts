@@ -1,0 +1,25 @@
+import { isWithin, type Span } from '../../../core/place.js';
+import type { FileFacts, Step } from '../../../ir/facts.js';
+import { stepsBelow, visitSteps } from '../../../ir/visit.js';
+
+/** Returns the extent of the calls in the innermost loop around a call, in the same function. */
+export function roundAround({ functions }: FileFacts, call: Span): Span | undefined {
+  const [fn] = functions
+    .filter(({ start, end }) => start <= call.start && call.end <= end)
+    .sort((a, b) => b.start - a.start);
+  const roundsIn = (step: Step): readonly Span[] => [
+    ...stepsBelow(step).flatMap(roundsIn),
+    ...(step.kind === 'loop' ? [extentOfCalls(call.file, step.body)] : []),
+  ];
+  return fn?.body.flatMap(roundsIn).find((round) => isWithin(call, round));
+}
+
+function extentOfCalls(file: string, steps: readonly Step[]): Span {
+  const extent = { file, start: Infinity, end: 0 };
+  visitSteps(steps, (each) => {
+    if (each.kind !== 'call') return;
+    extent.start = Math.min(extent.start, each.start);
+    extent.end = Math.max(extent.end, each.end);
+  });
+  return extent;
+}

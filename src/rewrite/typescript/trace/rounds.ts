@@ -1,0 +1,91 @@
+/** Loops whose rounds each write and publish. A round is one transaction, and the code before and after the loop is apart from it. */
+import { transactionsOf, type Finding, type Publish, type Write } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
+import { isWithin, sideOf } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findNode, isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { alwaysExits } from './exits.js';
+import { rangeOf } from './trace.js';
+
+export interface Rounds {
+  /** The bodies of the loops. */
+  readonly bodies: readonly ts.Block[];
+  /** The findings of each scope, with only the writes that it holds. */
+  readonly parts: readonly (readonly Finding[])[];
+}
+
+/** Divides a handler at its loops. Returns null if it has none to divide at, or if an event would be left without its write. */
+export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Rounds | null {
+  const bodies = [...new Set(findings.flatMap((finding) => roundOf(fn, finding) ?? []))];
+  if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsAlone(fn, each))))
+    return null;
+  const sectionOf = (effect: Publish | Write): string =>
+    bodies.map((body) => sideOf(rangeOf(siteOf(fn, effect)), rangeOf(body))).join();
+  const divided = findings.map((finding) => ({
+    ...finding,
+    writes: finding.writes.filter((write) => sectionOf(write) === sectionOf(finding.publish)),
+  }));
+  if (!divided.every((finding) => followsOwnWrite(fn, finding, fn))) return null;
+  return { bodies, parts: [...groupBy(divided, ({ publish }) => sectionOf(publish)).values()] };
+}
+
+/** Returns the call in the handler that leads to an effect. */
+function siteOf(fn: FunctionNode, effect: Publish | Write): ts.Node {
+  const site = [...effect.path, effect].find(({ span }) => isWithin(span, rangeOf(fn)));
+  return (site && findNode(fn.getSourceFile(), site.span)) ?? fn;
+}
+
+/** Whether the handler awaits a write, and holds no transaction open around it. */
+function commitsAlone(fn: FunctionNode, write: Write): boolean {
+  const site = siteOf(fn, write);
+  return (
+    site !== fn &&
+    write.order !== 'started' &&
+    transactionsOf(write).every(
+      (each) =>
+        each === null ||
+        (write.order !== 'pending' && (!isWithin(each.span, rangeOf(fn)) || isWithin(each.span, rangeOf(site)))),
+    )
+  );
+}
+
+/** Returns the body of the innermost loop in which a publish tells of a write of the same round. */
+function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
+  const publish = siteOf(fn, finding.publish);
+  const isRound = (node: ts.Node): node is ts.Block =>
+    ts.isBlock(node) && ts.isIterationStatement(node.parent, false) && followsOwnWrite(fn, finding, node);
+  const body = ts.findAncestor(publish, isRound);
+  if (body === undefined || enclosingFunction(body) !== fn || !isAsync(fn)) return undefined;
+  const writes = finding.writes.map((write) => siteOf(fn, write));
+  if (writes.every(({ pos }) => pos >= body.pos)) return body;
+  const variables = identifiersIn(publish).flatMap((name) => findVariable(name, name.text) ?? []);
+  const results = variables
+    .flatMap((variable) => ts.findAncestor(variable, ts.isVariableDeclaration) ?? [])
+    .filter((holder) => isInside(holder, fn) && writes.some((write) => isInside(write, holder)));
+  // A message that carries only the result of an earlier write is the event of that write.
+  return (results.length > 0 ? results : variables).some((each) => isInside(each, body.parent)) ? body : undefined;
+}
+
+/** Whether each path from the start of a node to the publish has one of the finding's writes. */
+function followsOwnWrite(fn: FunctionNode, { publish, writes }: Finding, root: ts.Node): boolean {
+  const sites = writes.map((write) => siteOf(fn, write));
+  const alwaysWrites = (node: ts.Statement | undefined): boolean => {
+    if (node === undefined) return false;
+    if (ts.isBlock(node)) return node.statements.some(alwaysWrites);
+    const branches = ts.isIfStatement(node)
+      ? [node.thenStatement, node.elseStatement]
+      : ts.isTryStatement(node)
+        ? [node.tryBlock, node.catchClause?.block ?? node.tryBlock]
+        : null;
+    if (branches !== null) return branches.every((each) => alwaysWrites(each) || alwaysExits(each));
+    return (
+      (ts.isExpressionStatement(node) || ts.isVariableStatement(node)) && sites.some((site) => isInside(site, node))
+    );
+  };
+  for (let node = siteOf(fn, publish); node !== root && node !== fn; node = node.parent) {
+    const { parent, pos } = node;
+    if (ts.isBlock(parent) && parent.statements.some((each) => each.end <= pos && alwaysWrites(each))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,75 @@
+import { mkdirSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { diffLines } from 'diff';
+import { format } from 'prettier';
+import { expect, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { kafka, project, save, script } from './publish-kit.js';
+
+const tell = "await tell('lent', { id });";
+
+test('a long span has a short diff that Prettier accepts, and is undone', async () => {
+  const pretty = (text: string) => format(text, { parser: 'babel' });
+  const files = script(kafka, { lend: `${'console.log(id);\n'.repeat(60)}${tell}` });
+  const original = await pretty(files['src/loans.js']);
+  const { cwd, read, rewrite, run, stages } = await project(
+    { ...files, 'src/loans.js': original, '.prettierrc': '{}' },
+    ['kafkajs'],
+  );
+  mkdirSync(path.join(cwd, 'node_modules'), { recursive: true });
+  symlinkSync(path.resolve('node_modules/prettier'), path.join(cwd, 'node_modules/prettier'), 'junction');
+  expect((await rewrite('lend')).reasons).toEqual([]);
+  const after = read('src/loans.js');
+  const changed = diffLines(original, after).filter(({ added, removed }) => added || removed);
+  expect(changed.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(30);
+  expect(await pretty(after)).toBe(after);
+  expect(await stages()).toEqual(['lend dual-publish']);
+  expect((await run('rewrite', 'lend', '--to', 'outbox-only', '--force', '--write')).reasons).toEqual([]);
+  expect(await stages()).toEqual([]);
+  for (const text of [after, original]) {
+    await run('rewrite', 'lend', '--undo', '--write');
+    expect(read('src/loans.js')).toBe(text);
+  }
+});
+
+test('rounds share a scope only if an event needs a write from outside its round', async () => {
+  const round = "await db('copies').insert({ copy });";
+  const told = "await tell('copied', { copy });";
+  const loop = (body: string) => `for (const copy of flag) {\n${body}\n}`;
+  const handlers = {
+    own: loop(round + told),
+    closed: `${loop(round + told)}\n${save}${tell}`,
+    conditional: loop(`if (copy) ${round}${told}`),
+    earlier: `const [row] = await db('rows').insert({ id });${loop(`${round}await tell(copy, { row });`)}`,
+    summary: loop(round + told) + tell,
+  };
+  const { agree, read, stages } = await project(script(kafka, handlers), ['kafkajs']);
+  for (const name of Object.keys(handlers)) await agree(name);
+  expect(await stages()).toEqual(Object.keys(handlers).map((name) => `${name} dual-publish`));
+  const divided = read('src/loans.js')
+    .split('exports.')
+    .filter((text) => /of flag\) \{\s*await withOutbox/.test(text));
+  expect(divided.map((text) => text.split(' ')[0])).toEqual(['own', 'closed']);
+});
+
+test('a script is listed last, and is rewritten only by its name', async () => {
+  const backfill = script(kafka, { refill: tell })['src/loans.js'];
+  const { cwd, run, rewrite } = await project({ ...script(kafka, { lend: tell }), 'src/backfill-loans.js': backfill }, [
+    'kafkajs',
+  ]);
+  expect((await run('scan')).findings.map(({ oneOff }) => oneOff)).toEqual([undefined, true]);
+  expect((await outboxify(['scan'], { cwd })).stdout).toMatch(/lend[^]*One-off[^]*refill/);
+  expect(JSON.stringify(await run('rewrite', '--all')).match(/"name":"(?:lend|refill)"/g)).toEqual(['"name":"lend"']);
+  expect((await rewrite('refill')).outcome).toBe('written');
+});
+
+test('an event that stays in the process does not decide the verdict of one that leaves it', async () => {
+  const head = `const EventEmitter = require('events');
+const bus = new EventEmitter();
+bus.on('kept', (id) => db('notes').insert({ id }));
+bus.on('passed', (id) => tell('lent', { id }));`;
+  const files = script(head, { pass: "bus.emit('passed', id);", keep: `${tell} bus.emit('kept', id);` });
+  const { run } = await project({ ...files, 'src/loans.js': files['src/loans.js'] + kafka }, ['kafkajs']);
+  const refused = (await run('scan')).findings.filter(({ rewrite }) => rewrite.reasons[0]?.code === 'in-process');
+  expect(refused.map(({ publish }) => publish.destination)).toEqual(['kept']);
+});
