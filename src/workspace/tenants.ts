@@ -39,9 +39,16 @@ export const findTenantSwitches = oncePerPair(
       .flatMap((folder) => filesIn(workspace, folder))
       .filter((file) => /\.(?:[cm]?[jt]s|php)$/.test(file) && !isOfTests(file) && !NOT_SERVED.test(file))
       .filter((file) => !isInFolder(file, outbox) && !isInFolder(file, runtime))
+      .filter((file) => !isGeneratedSession(workspace, file))
       .flatMap((file) => switchesIn(file, workspace.read(file) ?? ''));
   },
 );
+
+/** The run time restores a search path itself. A library or a nested service may have a copy of it. */
+function isGeneratedSession(workspace: Workspace, file: string): boolean {
+  const sibling = file.replace(/\/pool\/session\./, '/pool/joined-scope.');
+  return sibling !== file && workspace.read(sibling) !== null;
+}
 
 function switchesIn(file: string, text: string): readonly TenantSwitch[] {
   // Without a query or a pool in the file, these words are prose or a path on disk.

@@ -24,7 +24,7 @@ test('a long span has a short diff that Prettier accepts, and is undone', async 
   expect(changed.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(30);
   expect(await pretty(after)).toBe(after);
   expect(await stages()).toEqual(['lend dual-publish']);
-  expect((await run('rewrite', 'lend', '--to', 'outbox-only', '--force', '--write')).reasons).toEqual([]);
+  expect((await run('rewrite', 'lend', '--to', 'outbox-only', '--force', 'a test', '--write')).reasons).toEqual([]);
   expect(await stages()).toEqual([]);
   for (const text of [after, original]) {
     await run('rewrite', 'lend', '--undo', '--write');
@@ -72,4 +72,25 @@ bus.on('passed', (id) => tell('lent', { id }));`;
   const { run } = await project({ ...files, 'src/loans.js': files['src/loans.js'] + kafka }, ['kafkajs']);
   const refused = (await run('scan')).findings.filter(({ rewrite }) => rewrite.reasons[0]?.code === 'in-process');
   expect(refused.map(({ publish }) => publish.destination)).toEqual(['kept']);
+});
+
+test("a branch that the handler's arguments rule out is left alone, unless the helper calls itself", async () => {
+  const head = `${kafka}
+const axios = require('axios');
+async function note(id, kind) { await db('notes').insert({ id }); if (kind === 'paid') await axios.post(id); }
+async function nest(id, isInner) { await db('notes').insert({ id }); if (isInner) await axios.post(id); else await nest(id, true); }`;
+  const calls = { free: "note(id, 'free')", paid: "note(id, 'paid')", open: 'note(id, flag)', nested: 'nest(id)' };
+  const handlers = Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, `await ${call};${tell}`]));
+  const { obstacles } = await project(script(head, handlers), ['kafkajs']);
+  expect(await obstacles()).toEqual({ free: '', paid: 'external', open: 'external', nested: 'external' });
+});
+
+test('an unawaited query follows the commit, unless its order matters or the owner waits for it', async () => {
+  const start = (table: string) => `db('${table}').insert({ id }).catch(console.error);\n${tell}`;
+  const { obstacles, rewrite, read } = await project(script(kafka, { apart: start('visits'), same: start('loans') }), [
+    'kafkajs',
+  ]);
+  expect(await obstacles()).toEqual({ apart: '', same: 'unawaited' });
+  await rewrite('apart', '--answer', 'unawaited:src/loans.js:apart:db=wait');
+  expect(read('src/loans.js')).toContain("waitFor(db('visits')");
 });

@@ -171,7 +171,99 @@ async function create(id) {
 const close = () => db.close();
 `;
 
+const withLists = `const EventEmitter = require('node:events');
+const knex = require('knex');
+const db = knex({ client: 'pg', connection: process.env.DATABASE_URL, pool: { min: 0, max: 3 }, log: { warn: console.error } });
+const add = async (id) => void (await db('items').insert({ id }));
+const bus = new EventEmitter();
+bus.on('saved', async (id) => {
+  const item = await db('items').where({ id }).first();
+  await tell(item.id);
+});
+class UnitOfWork {
+  async begin() {
+    if (this.transaction) throw new Error('It has begun.');
+    this.transaction = await db.transaction();
+  }
+  async commit() {
+    await this.transaction.commit();
+    this.transaction = null;
+  }
+}
+const trail = [];
+const known = {};
+async function languages() {
+  known.languages ??= db('pg_language').select().then((rows) => rows);
+  return known.languages;
+}
+async function count() {
+  await db('pg_am').count();
+}
+
+async function rounds(id) {
+  await add(id + '-job');
+  for (const row of [id + 'a', id + 'b']) {
+    await add(row);
+    await tell(row);
+  }
+}
+async function bridged(id) {
+  await add(id);
+  bus.emit('saved', id);
+}
+async function bridgedAgain(id) {
+  await add(id);
+  bus.emit('saved', id);
+}
+async function unit(id) {
+  if (trail.length > 99) throw new Error('Too deep.');
+  const work = new UnitOfWork();
+  await work.begin();
+  trail.push(id);
+  await work.transaction('items').insert({ id });
+  trail.pop();
+  await work.commit();
+  await tell(id);
+}
+async function gathered(id) {
+  const writes = [];
+  [id, id + '-copy'].forEach((each) => {
+    writes.push(db('items').insert({ id: each }));
+  });
+  await Promise.all(writes);
+  await tell(id);
+}
+async function tasks(id) {
+  await add(id);
+  const due = [];
+  due.push(() => add(id + '-copy'));
+  for (const task of due) await task();
+  await tell(id);
+}
+async function aside(id) {
+  await add(id);
+  await languages();
+  count().catch(console.error);
+  await tell(id);
+}
+const close = () => db.destroy();
+`;
+
 const projects = [
+  {
+    orm: 'knex',
+    source: withLists,
+    jobs: 8,
+    questions: {
+      rounds: [],
+      bridged: ['unawaited'],
+      bridgedAgain: [],
+      unit: [],
+      gathered: [],
+      tasks: [],
+      aside: ['cache'],
+    },
+  },
   {
     orm: 'knex',
     source: onKnex,
@@ -186,8 +278,8 @@ const projects = [
       caught: [],
       loose: ['unawaited'],
       kept: ['unawaited'],
-      background: ['background'],
-      heard: ['background'],
+      background: [],
+      heard: [],
     },
   },
   {
@@ -244,7 +336,7 @@ test.skipIf(!postgres.available || !redis.available).each(projects)(
       expect(await database.withoutOutbox(() => outcome(0))).toEqual({
         failed: names.length * 12,
         sent: [],
-        items: ['seed'],
+        items: before.items.filter((id) => id === 'seed' || id.endsWith('-job')),
         stored: [],
       });
     } finally {

@@ -16,7 +16,7 @@ import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkOutbox, checkService } from '../rules/service-rules.js';
 import { unseenFieldNotes } from '../rules/unseen-fields.js';
 import { renderSnippet } from './snippet.js';
-import { anchorsOf, covers, findSpan } from '../trace/span.js';
+import { anchorsOf, covers, findSpan, openersOf } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
 import { describe, fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
@@ -25,6 +25,7 @@ import { checkMovable, wrapSpan } from './wrap.js';
 import { withTrailingReturn } from './trailing-return.js';
 import { canDecorate, decorate } from './decorate.js';
 import { commitEachRound, divideAtLoops } from './round-scopes.js';
+import { findUndeferrable, withBackgroundQueries } from '../rules/unawaited-work.js';
 
 /** Puts a `withOutbox` scope around the writes and publishes, enlists the queries and captures the messages. */
 export const dualPublishScope = {
@@ -57,15 +58,23 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const hosts =
     callers.length > 0 || fn === null
       ? callers.map((caller) => ({ ...caller, own: findings }))
-      : divideAtLoops(code, fn, findings, verdict).map((own) => ({ fn, anchors: anchorsOf(fn, own), own }));
+      : divideAtLoops(code, fn, findings, verdict).map((own) => ({
+          fn,
+          anchors: [...anchorsOf(fn, own), ...openersOf(code, fn, own)],
+          own,
+        }));
   const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
     const found = findSpan(code, host, anchors);
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
     if (span === null) return [];
     if ('list' in span) checkMovable(span, verdict);
-    const steps = traceSpan(() => new Tracer(code, own, verdict), span);
+    const traced = traceSpan(() => new Tracer(code, own, verdict), span);
+    const awaited = findUndeferrable(traced);
+    const steps =
+      awaited.length === 0 ? traced : traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
-    const scope = planScope({ code, subject: handler, findings: own, host, kind, span, steps, verdict, edits });
+    const state: ScopeState = { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
+    const scope = planScope({ ...state, steps: withBackgroundQueries(state) });
     const isDecorated = kind === 'handler' && scope.onError === null && 'list' in span && canDecorate(code, span);
     edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
     edits.loadForLibraries(span.fn, steps);

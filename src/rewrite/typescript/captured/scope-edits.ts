@@ -20,7 +20,7 @@ import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Ste
 import type { Verdict } from '../../engine/verdict.js';
 import { entryFile, canExportRoute, type Exported } from '../../../templates/entry.js';
 import type { ScopeEvent } from './routes.js';
-import { toBlock } from './wrap.js';
+import { toBlock, trackBody } from './wrap.js';
 import { olderCodeNote } from './send-notes.js';
 import type { PlanState, SendMode, SpanEdits, Statements } from '../rules/plan-state.js';
 import { getOrMake } from '../../../core/memo.js';
@@ -61,6 +61,8 @@ export class ScopeEdits implements SpanEdits {
   private readonly used = new Map<string, { readonly owner: ServiceConfig; readonly stems: Set<string> }>();
   /** For each file, the specifiers of generated files that it has to load even if it uses none of their names. */
   private readonly loads = new Map<string, Set<string>>();
+  /** The bodies that go into `waitFor`, once the edits inside them are made. */
+  private readonly listeners: ts.Block[] = [];
   /** What the service's entry has to export. */
   private readonly exported: Exported[] = [];
 
@@ -80,6 +82,11 @@ export class ScopeEdits implements SpanEdits {
   /** Turns `node` into `name(before node after)`. Of two wraps that start at one offset, the outer one must come first. */
   wrap(node: ts.Node, name: keyof typeof EXPORTED_BY, before = '', after = ''): void {
     if (!this.isNew(node, name) || (name === 'enlist' && this.code.isJoined)) return;
+    if (name === 'waitFor' && enclosingFunction(node)?.body === node) this.checkListener(node);
+    if (ts.isBlock(node)) {
+      this.listeners.push(node);
+      return this.needFunction(node, name);
+    }
     if (name === 'waitFor' && isEmit(this.code, node)) this.emitAsync(node);
     // The scan looks for the call at the start of its chain, so it takes over parentheses that are there.
     const parentheses = name === 'enlist' || name === 'capture' ? parenthesesAround(node) : null;
@@ -89,6 +96,23 @@ export class ScopeEdits implements SpanEdits {
       this.set.insert(file, end, `${after})`);
     } else this.set.replace(file, { start, end: start + 1 }, `${name}(${before}`);
     this.needFunction(node, name);
+  }
+
+  private checkListener(body: ts.Node): void {
+    const listener = enclosingFunction(body);
+    // Such a caller may catch an error, which `waitFor` would turn into a rollback.
+    const [caller] =
+      listener === null
+        ? []
+        : this.code.callersOf(listener).filter((call) => this.code.resolved(call)?.deliveries === undefined);
+    if (caller !== undefined)
+      this.verdict.refuse(
+        'publish-in-closure',
+        `The scope cannot wait for a listener that ${describe(caller)} also calls. Register an arrow function that calls it.`,
+      );
+    this.verdict.notes.add(
+      `The handler now waits for the listener ${describe(body.parent)}. An error that it does not catch rolls the writes back.`,
+    );
   }
 
   /** Only `emitAsync` returns the promises of the listeners. */
@@ -280,6 +304,7 @@ export class ScopeEdits implements SpanEdits {
   }
 
   finish(): readonly Edit[] {
+    for (const body of this.listeners) trackBody(this.set, body);
     const loads = [...this.loads.keys()].map((file) => [file, this.missingLoads(file)] as const);
     for (const [file, needed] of this.set.imports) {
       if (!isCommonJs(this.set.open(file).source)) continue;

@@ -222,6 +222,15 @@ export function wrapExpression(edits: EditSet, body: ts.Node, toCall: (work: str
   edits.replace(file, range, toCall(work));
 }
 
+/** Hands the work of an async function to `waitFor`. */
+export function trackBody(edits: EditSet, body: ts.Block): void {
+  const { file, ...range } = rangeOf(body);
+  const { text, style } = edits.open(file);
+  const work = `return waitFor((async () => ${edits.rendered(file, range)})())${style.semicolon}`;
+  edits.drop(file, range);
+  edits.replace(file, range, toBlock(work, indentAt(text, range.start), style));
+}
+
 export function makeAsync(edits: EditSet, fn: FunctionNode): void {
   if (isAsync(fn)) return;
   const keyword = fn.getChildren().find(({ kind }) => kind === ts.SyntaxKind.FunctionKeyword);

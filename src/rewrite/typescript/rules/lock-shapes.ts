@@ -183,6 +183,8 @@ function accessByCall(call: ts.CallExpression): Access | null {
   const [key, ...rest] = call.arguments;
   const access = { target: unwrap(callee.expression), key };
   if (/^(?:has|get|exists|includes|indexof|sismember|hget|hexists)$/.test(method)) return { ...access, action: 'test' };
+  // A stack or a list of work shrinks without letting anybody in.
+  if (/^(?:pop|shift)$/.test(method) && !turnsAwayUnlessEmpty(access.target)) return { ...access, action: 'put' };
   if (/^(?:delete|del|unlink|remove|srem|hdel|zrem|decr|splice|shift|pop|eval|evalsha)$/.test(method))
     return { ...access, action: 'drop' };
   const isExclusive = /nx$|^incr$/.test(method) || rest.some((each) => /\bNX\b/i.test(each.getText()));
@@ -197,9 +199,36 @@ function accessByOperator(node: ts.Node): Access | null {
   const { isDrop, changed } = change;
   const isKeyed = ts.isElementAccessExpression(changed);
   const target = isKeyed ? changed.expression : changed;
+  if (!isKeyed && holdsTransaction(target)) return { action: 'put', target };
   return keepsOut(target)
     ? { action: isDrop ? 'drop' : 'take', target, key: isKeyed ? changed.argumentExpression : undefined }
     : null;
+}
+
+const TRANSACTION = /transaction|\b_?(?:trx|txn?)\b|queryRunner|startSession/i;
+
+/** A unit of work tests such a field to catch its own misuse, and not to keep other requests out. */
+function holdsTransaction(target: ts.Expression): boolean {
+  const text = target.getText();
+  const opens = (node: ts.Node): boolean =>
+    ts.isBinaryExpression(node) &&
+    node.left.getText() === text &&
+    node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
+    TRANSACTION.test(/^(?:await )?[\w$.]*\(/.exec(node.right.getText())?.[0] ?? '');
+  if (/^this\.[_#]?(?:current|active)?(?:transaction|trx|txn?|queryRunner)$/i.test(text)) return true;
+  return text.startsWith('this.') && keepsOut(target) && findIn(target.getSourceFile(), opens) !== undefined;
+}
+
+/** Whether a request is turned away for what a list holds, as in `if (busy.includes(id)) return`. */
+function turnsAwayUnlessEmpty(list: ts.Expression): boolean {
+  const tests = (node: ts.IfStatement): readonly string[] => node.expression.getText().split(list.getText());
+  return branchesIn(list.getSourceFile())
+    .filter(ts.isIfStatement)
+    .map(tests)
+    .some(
+      ([before = '', after = '']) =>
+        !before.endsWith('!') && /^\.(?:includes|indexOf|some|length(?: > 0| !== 0| >= 1)?$)/.test(after),
+    );
 }
 
 function changeOf(node: ts.Node): { readonly changed: ts.Expression; readonly isDrop: boolean } | null {

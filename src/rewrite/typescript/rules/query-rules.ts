@@ -34,6 +34,7 @@ import {
 } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
+import { isAwaitedFromField, isUnaffectedRead, WAIT } from './unawaited-work.js';
 
 /** Puts every query of the span into the transaction. Returns whether the scope needs savepoints. */
 export function enlistQueries(state: PlanState): boolean {
@@ -61,6 +62,7 @@ export function enlistQueries(state: PlanState): boolean {
   }
   if (code.isJoined) checkNested(state, caught);
   checkCovered(state);
+  checkCommit(state);
   if (keepsWrite(state, fatal, caught.length > 0)) caught.push(...fatal);
   const { database } = code.context.service;
   const nested = database === 'mongodb' ? queries.find(({ action }) => action === 'transaction') : undefined;
@@ -82,6 +84,16 @@ export function enlistQueries(state: PlanState): boolean {
     ],
   );
   return false;
+}
+
+/** A scope cannot hold back the commit of a transaction that began before it, so a later message would not be stored. */
+function checkCommit(state: PlanState): void {
+  const [first] = indexOf(state.steps).controls.all;
+  if (first?.action === 'commit' && publishesAfter(state, first).length > 0 && state.verdict.reasons.length === 0)
+    state.verdict.refuse(
+      'transaction-handed-in',
+      `${describe(first.node)} commits a transaction that begins elsewhere. Begin it in the function that publishes.`,
+    );
 }
 
 function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
@@ -145,11 +157,6 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
   );
 }
 
-const WAIT: Choice = {
-  value: 'wait',
-  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws.',
-};
-
 function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flow): void {
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
@@ -160,6 +167,10 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
     const end = { frame: lost.frame, node: chainEndOf(lost.node) };
     if (step.action === 'read' || !flowOf(end, true).isUnawaited) return;
   }
+  if (lost !== null && isUnaffectedRead(state, step) && isAwaitedFromField(lost))
+    return verdict.notes.add(
+      `Other requests share the promise of ${describe(step.node)}. It reads no table that the scope writes, but runs in its transaction, and fails if that has failed.`,
+    );
   if (lost !== null || (isIdle && use.kind === 'discarded'))
     return verdict.refuse(
       'write-not-awaited',
@@ -338,8 +349,10 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
     // A function of a repository is reached on several ways, and the scan tells of one of them.
     const isOnWay = (step: Step): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
-    const bypasses = (step: Step): boolean =>
-      levelsOf(step).some(({ frame }) => frame.kind === 'transaction') && !/\.transacting\(/.test(step.node.getText());
+    const bypasses = (step: QueryStep): boolean =>
+      !(step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(step.node.getText())) &&
+      levelsOf(step).some(({ frame }) => frame.kind === 'transaction') &&
+      !/\.transacting\(/.test(step.node.getText());
     if (transaction === null && own.filter((step) => isOnWay(step) || !passesHandle(step)).some(bypasses))
       verdict.refuse(
         'mixed-transactions',

@@ -43,7 +43,7 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[]
 }
 
 /** Such work may settle a promise that the span awaits, or be noted as started, which a rollback would make untrue. */
-function isReliedOn(call: Level): boolean {
+export function isReliedOn(call: Level): boolean {
   const { fn } = call.frame;
   const isShared = (target: ts.Expression): boolean =>
     target.getText().startsWith('this.') ||

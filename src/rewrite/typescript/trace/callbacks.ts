@@ -5,7 +5,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import { useOf } from './uses.js';
 import { methodOf } from './external-calls.js';
-import type { FrameKind } from './trace.js';
+import { levelsOf, type Frame, type FrameKind } from './trace.js';
 
 const ITERATORS = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;
 const RETRIES = /^(?:async-retry|p-retry|promise-retry)$/;
@@ -30,7 +30,10 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
 
 /** Whether a method of a list calls its callback at once, so that `waitFor` can wrap that callback. */
 export function isIteration(site: ts.Expression): boolean {
-  return ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site));
+  return (
+    (ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site))) ||
+    /^(?:_|lodash)\.each\(/.test(site.getText())
+  );
 }
 
 /** Whether a call returns the list of its callback's promises, as opposed to one promise for them all. */
@@ -65,4 +68,12 @@ function isOwnLimiter({ expression }: ts.CallExpression): boolean {
     declaration !== null &&
     enclosingFunction(declaration) !== null
   );
+}
+
+/** Whether a call puts its one argument on a list that this request has made. */
+export function fillsOwnList(node: ts.CallExpression, frame: Frame): boolean {
+  const name = /^([\w$]+)\.push$/.exec(node.expression.getText())?.[1];
+  const list = name === undefined || node.arguments.length !== 1 ? null : findVariable(node, name);
+  if (list === null || !ts.isVariableDeclaration(list) || list.initializer?.getText() !== '[]') return false;
+  return levelsOf({ node, frame }).some((level) => level.frame.fn === enclosingFunction(list));
 }

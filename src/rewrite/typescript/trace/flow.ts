@@ -6,7 +6,8 @@ import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
 import { useIn } from './passed-promises.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
-import { alwaysFails, hasExit, isTail, useOf, type Use } from './uses.js';
+import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
+import { isTrackableListener, tracksItself } from './listeners.js';
 
 export interface Detached extends Level {
   readonly callback?: ts.Node;
@@ -14,7 +15,7 @@ export interface Detached extends Level {
 
 /** What becomes of a step's promise, error and result on the way up to the span. */
 export interface Flow {
-  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, or for `forEach` and `map` its callback. */
+  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, the callback of `forEach` or `map`, or the body of a listener. */
   readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
@@ -43,9 +44,16 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let hasResult = true;
   /** The promise is that of running work. `waitFor` would start a lazy query. */
   let isRunning = 'isLazy' in step && step.isLazy === false;
+  let gathered: Use | null = null;
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const use = endAt(frame.chain, useIn(level));
+    const use = endAt(frame.chain, gathered ?? useIn(level));
+    gathered = isPromise ? gatheredAfter(frame, use) : null;
+    if (gathered !== null) {
+      swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
+      if (hasResult && use.isRead) reader ??= level;
+      continue;
+    }
     const kind = kindIn(frame, use);
     if (hasResult) {
       const rest = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
@@ -70,16 +78,29 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     const isLooseList = isList && isRunning && !isGathered(site);
     if (frame.kind === 'for-each' || frame.kind === 'listener' || isLooseList) {
       const callback = frame.argument ?? frame.fn;
-      const isTracked = useOf(callback).kind === 'tracked';
-      const canTrack = isLooseList || isForEach(frame.site) || (isRunning && isIteration(frame.site));
+      const isTracked = useOf(callback).kind === 'tracked' || tracksItself(frame.fn);
+      const canTrack =
+        isLooseList ||
+        (isRunning && isTrackableListener(level)) ||
+        isForEach(frame.site) ||
+        (isRunning && isIteration(frame.site));
       if (isLooseList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
-      if (isPromise && !isTracked && canTrack) detached.push({ ...site, callback });
+      if (isPromise && !isTracked && canTrack)
+        detached.push({ ...site, callback: frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback });
       else if (isPromise && !isTracked) lost ??= site;
       isUnawaited ||= isPromise || frame.kind === 'listener';
       isPromise = hasResult = false;
     }
   }
   return { detached, lost, isUnawaited, swallowers, reader };
+}
+
+/** Returns where the span awaits the list that a callback of `forEach` fills with promises, or null. */
+function gatheredAfter({ fn, site, parent }: Frame, use: Use): Use | null {
+  if (site === null || parent === null || fn.parent !== site || !(isForEach(site) || returnsList(site)) || isAsync(fn))
+    return null;
+  const later = useOfList(use, site);
+  return later !== null && /^(?:awaited|returned)$/.test(kindIn(parent, later)) ? later : null;
 }
 
 /** Other requests can get at such a promise. */

@@ -35,7 +35,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const { kind, isStarted } = useOf(node);
   if (!isWrite && !isEnlisted && kind !== 'awaited' && kind !== 'returned' && !isStarted) return null;
   // A write with a transaction of its own would stay outside the scope's.
-  if (isWrite && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText()))) return null;
+  if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
+    return null;
   const changesRow =
     /^(?:update|save|destroy|(?:in|de)crement|\$(?:add|set|remove|create))$/.test(methodOf(node)) && isRow(code, root);
   const step = {

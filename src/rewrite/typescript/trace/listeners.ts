@@ -1,9 +1,10 @@
 import { ts } from '../../../core/typescript.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
-import type { Frame, FrameKind } from './trace.js';
+import { levelsOf, type Frame, type FrameKind, type Level } from './trace.js';
 import { useOf } from './uses.js';
 import { otherDecoratorsOf } from './scope-decorator.js';
+import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 
 /** Whether a node is an `emit` of EventEmitter2 that stands alone, so that `emitAsync` can replace it. */
 export function isEmit(code: Code, node: ts.Node): node is ts.CallExpression {
@@ -46,4 +47,21 @@ function isOfEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
   if (!ts.isCallExpression(node) || methodOf(node) !== method) return false;
   const callee = code.resolved(node)?.callee;
   return callee?.kind === 'external' && /^(?:eventemitter2|@nestjs\/event-emitter)$/.test(callee.module);
+}
+
+/** An emitter drops the promise of its listener. Tells whether the listener of a level can hand it to `waitFor` itself. */
+export function isTrackableListener(level: Level): boolean {
+  const { kind, fn } = level.frame;
+  return (
+    kind === 'listener' &&
+    (isAsync(fn) || !ts.isBlock(fn.body ?? fn)) &&
+    !levelsOf(level)
+      .slice(1)
+      .some(({ frame }) => isInside(fn, frame.fn))
+  );
+}
+
+/** Whether all of a function's work is in `waitFor`. */
+export function tracksItself({ body }: FunctionNode): boolean {
+  return /^(?:\{\s*(?:\/\/.*\s*)*return )?waitFor\(/.test(body?.getText() ?? '');
 }

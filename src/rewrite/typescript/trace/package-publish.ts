@@ -27,6 +27,9 @@ export function findPackagePublish(
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
   const isCaptured = code.generatedName(unwrap(client)) === 'capture';
   const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
+  // A method that is bound or promisified has no client at its call.
+  const isBound = ({ publish }: Finding): boolean =>
+    ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
   if (findings.some(isSameCallee)) return step;
   // A call that an earlier rewrite has captured needs its route in every scope that reaches it.
   const isRepeated = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
@@ -35,7 +38,7 @@ export function findPackagePublish(
   const known = repeatedClientOf(code, call, frame);
   if (known !== undefined && (isRepeated || all.some(({ publish }) => isSameSpan(publish.span, rangeOf(call)))))
     return { ...step, repeated: { at: 'client', client: known } };
-  if (isRepeated) return step;
+  if (isRepeated || findings.some(isBound)) return step;
   const repeated = all.length === 0 ? null : findEntry(code, call, trace);
   return repeated === null ? null : { ...step, repeated };
 }

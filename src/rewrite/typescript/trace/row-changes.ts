@@ -191,7 +191,7 @@ function isModuleName(node: ts.Expression): boolean {
   return ts.isIdentifier(node) && (declaration === null || enclosingFunction(declaration) === null);
 }
 
-function normalize(text: string): string {
+export function normalize(text: string): string {
   const words = text.replace(/\.(?:\$?query|createQueryBuilder|where)\([^]*/, '').match(/[A-Za-z]\w*/g) ?? [];
   return toTableKey((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));
 }

@@ -1,4 +1,4 @@
-import type { Finding } from '../../../core/finding.js';
+import type { Finding, ResolvedCall } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import {
@@ -126,6 +126,30 @@ export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): 
   ]);
   return spans.filter(isOwn).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
 }
+
+/** The calls in the handler by which a unit of work begins the writes' transactions, as in `await work.begin()`. */
+export function openersOf(code: Code, handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
+  const { analysis } = code.context;
+  const opens = ({ callee, effects }: ResolvedCall, opening: Span, depth = 0): boolean =>
+    callee.kind === 'project' &&
+    effects.transaction &&
+    depth < MAX_OPENER_DEPTH &&
+    callee.functions.some(
+      ({ span }) => isWithin(opening, span) || analysis.callsIn(span).some((call) => opens(call, opening, depth + 1)),
+    );
+  return findings
+    .flatMap(({ writes }) => writes)
+    .flatMap(({ transaction, path, span }) => {
+      if (transaction?.style !== 'query-runner') return [];
+      const [latest] = analysis
+        .callsIn(rangeOf(handler))
+        .filter((call) => call.span.start <= (path[0]?.span ?? span).start && opens(call, transaction.span))
+        .sort((a, b) => b.span.start - a.span.start);
+      return (latest && code.callAt(latest.span)) ?? [];
+    });
+}
+
+const MAX_OPENER_DEPTH = 4;
 
 function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
   const holdsAll = (node: ts.Node): node is StatementList =>

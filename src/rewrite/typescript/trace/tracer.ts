@@ -4,8 +4,8 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
-import { isBackgroundWork, isBesideEvents } from './background.js';
-import { awaitedCallback, callbackKind } from './callbacks.js';
+import { isBackgroundWork, isBesideEvents, leadsTo } from './background.js';
+import { awaitedCallback, callbackKind, fillsOwnList } from './callbacks.js';
 import { Code } from './code.js';
 import { answersCaller, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
@@ -23,7 +23,9 @@ import {
   isPublish,
   isQuery,
   isWrite,
+  levelsOf,
   rangeOf,
+  type Level,
   type Frame,
   type FrameKind,
   type Step,
@@ -36,9 +38,10 @@ import { roleInSubscriber } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
 import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
 import { checkActionCount } from './limits.js';
+import { isRuledOut } from './dead-branches.js';
 
-/** More calls than this in one span are not followed. */
-const MAX_CALLS = 5_000;
+/** A trace that cannot be refused follows no more calls than this. */
+const MAX_UNBOUNDED_CALLS = 50_000;
 
 /** Lists what the statements of a span do, through every function of the project that they call. */
 export class Tracer {
@@ -52,6 +55,11 @@ export class Tracer {
   private contextual = 0;
   /** Functions in which nothing was found. */
   private readonly inert = new Set<FunctionNode>();
+  private awaited: readonly ts.Node[] = [];
+  /** The nodes that were left out because their branch cannot run. Null if none may be. */
+  private skipped: Level[] | null = [];
+  /** Callbacks with queries or publishes that were put on a list, and the calls that did so. */
+  private readonly listed = new Map<FunctionNode, ts.CallExpression>();
 
   constructor(
     private readonly code: Code,
@@ -60,11 +68,41 @@ export class Tracer {
     private readonly isSubscriber = false,
   ) {}
 
+  /** Makes the trace follow these calls, which would otherwise be background work. */
+  waitingFor(calls: readonly ts.Node[]): this {
+    this.awaited = calls;
+    return this;
+  }
+
   /** Refuses a span with too many statements, unless the caller plans nothing that could be refused. */
   trace(root: Frame, { isBounded = true } = {}): readonly Step[] {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
+    // A function that calls itself is traced once, and may pass other arguments.
+    if (this.skipped?.flatMap(levelsOf).some(({ frame }) => frame.isRecursive) === true) {
+      [this.skipped, this.steps, this.actions] = [null, [], 0];
+      return this.trace(root, { isBounded });
+    }
+    for (const [fn, push] of this.listed)
+      if (!this.steps.some((step) => levelsOf(step).some(({ frame }) => frame.fn === fn))) this.refuseCallback(push);
     return this.steps;
+  }
+
+  /** What the scan reports is traced in any branch, or the next scan would miss it in the scope. */
+  private skips(node: ts.Node, frame: Frame): boolean {
+    if (
+      this.skipped === null ||
+      !this.code.isJoined ||
+      this.isSubscriber ||
+      this.findings.length === 0 ||
+      !isRuledOut(node, frame)
+    )
+      return false;
+    if (this.findings.some(({ publish, writes }) => [publish, ...writes].some((each) => leadsTo(node, each))))
+      return false;
+    this.contextual += 1;
+    this.skipped.push({ node, frame });
+    return true;
   }
 
   private visit(node: ts.Node, frame: Frame): void {
@@ -73,6 +111,7 @@ export class Tracer {
 
   private visitAction(node: ts.Node, frame: Frame): void {
     if (this.isBounded) checkActionCount((this.actions += 1), frame);
+    if (this.skips(node, frame)) return;
     if (isInvocation(node)) return this.visitStart(node, frame);
     if (isNewPromise(node)) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
@@ -95,17 +134,28 @@ export class Tracer {
   /** A call that starts work in the background is one step. It will run outside the scope, so nothing in it is an obstacle. */
   private visitStart(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
     const { reasons, questions } = this.verdict;
-    const before = { steps: this.steps.length, reasons: reasons.length, questions: questions.length };
+    const before = {
+      steps: this.steps.length,
+      reasons: reasons.length,
+      questions: questions.length,
+      listed: this.listed.size,
+    };
     this.visitCall(node, frame);
     if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
     const inner = this.steps.slice(before.steps);
-    if (!this.code.isJoined || this.calls >= MAX_CALLS || inner.some((step) => step.frame === frame && isQuery(step)))
+    if (
+      !this.code.isJoined ||
+      this.awaited.includes(node) ||
+      inner.some((step) => step.frame === frame && isQuery(step))
+    )
       return;
     if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
-    if (isFirstWrite || !isBesideEvents(node, this.findings)) return;
+    const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
+    if ((isFirstWrite && !isTimer) || !isBesideEvents(node, this.findings)) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
+    for (const fn of [...this.listed.keys()].slice(before.listed)) this.listed.delete(fn);
     this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
   }
 
@@ -144,12 +194,7 @@ export class Tracer {
   }
 
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
-    if ((this.calls += 1) === MAX_CALLS)
-      this.verdict.refuse(
-        'span-too-large',
-        'Too much code runs between the first write and the publish to check it. Move the write next to the publish.',
-      );
-    if (this.calls >= MAX_CALLS) return;
+    if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null && !(this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service)))
       return this.visitQuery(chain, frame);
@@ -419,6 +464,12 @@ export class Tracer {
       const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
       if (isAmbient || (hasWork && awaited === 'awaited')) return;
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
+      // It is judged where the list is run.
+      if (hasWork && this.code.isJoined && fillsOwnList(node, frame)) {
+        this.listed.set(argument, node);
+        this.contextual += 1;
+        return void this.steps.splice(before);
+      }
       const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
       // What `memoize(() => read())` returns is judged where it is called.
       if (
@@ -429,11 +480,7 @@ export class Tracer {
         role === null
       )
         this.steps.splice(before);
-      else if (kind === null && hasWork)
-        this.verdict.refuse(
-          'write-in-closure',
-          `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
-        );
+      else if (kind === null && hasWork) this.refuseCallback(node);
     }
     // A client's listeners run later, and not as a part of this work.
     if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
@@ -455,6 +502,13 @@ export class Tracer {
     return true;
   }
 
+  private refuseCallback(node: ts.CallExpression): void {
+    this.verdict.refuse(
+      'write-in-closure',
+      `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
+    );
+  }
+
   private askAboutCallback(node: ts.CallExpression): void {
     this.verdict.ask(
       questionId('callback', fileOf(node), node.expression.getText()),
@@ -473,7 +527,7 @@ export class Tracer {
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const { read, write, publish } = call.effects;
-    if (!read && !write && !publish) return;
+    if ((!read && !write && !publish) || [...this.listed.values()].includes(node)) return;
     const steps = this.steps.slice(before);
     // The calls in a callback that was traced have had their own check.
     if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return;

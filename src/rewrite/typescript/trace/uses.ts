@@ -107,6 +107,13 @@ function pushedInto(push: ts.CallExpression): ts.Node | null {
   return reference !== null && useOf(reference).isStarted ? reference : null;
 }
 
+/** For a promise that the callback of `loop` pushes onto a list: the use of that list after the loop. */
+export function useOfList({ node: { parent: push } }: Use, loop: ts.Node): Use | null {
+  if (!ts.isCallExpression(push) || !ts.isPropertyAccessExpression(push.expression)) return null;
+  const reference = push.expression.name.text === 'push' ? onlyReference(push.expression.expression, loop) : null;
+  return reference !== null && useOf(reference).isStarted ? useOf(reference) : null;
+}
+
 /** Returns the single use of a variable after a node, pushes and its length aside. */
 function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   const fn = enclosingFunction(after);

@@ -1,0 +1,130 @@
+/** Decides whether work that nothing awaits starts after the commit, or is waited for. */
+import { findEventName } from '../../../core/finding.js';
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { isBesideEvents, isReliedOn } from '../trace/background.js';
+import { flowOf } from '../trace/flow.js';
+import { rowChangeOf, tablesReadBy, normalize } from '../trace/row-changes.js';
+import {
+  describe,
+  isInFailurePath,
+  isPublish,
+  isQuery,
+  isUnder,
+  isWrite,
+  levelsOf,
+  rangeOf,
+  type ExternalStep,
+  type Level,
+  type QueryStep,
+  type Step,
+} from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { isDeferrable, readsChangingVariable } from './deferral.js';
+import { seesOtherValues } from './default-places.js';
+import { callQuestionId, type PlanState } from './plan-state.js';
+import { findIn, isInside } from '../../../editing/ast.js';
+import { assignmentsOf } from '../../../editing/outline.js';
+
+export const WAIT = {
+  value: 'wait',
+  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws.',
+};
+
+/** Returns the calls of background work that would get other arguments after the commit. The scope has to wait for them. */
+export function findUndeferrable(steps: readonly Step[]): readonly ts.Node[] {
+  return steps
+    .filter((step) => step.kind === 'external' && step.role === 'background' && readsChangingVariable(step))
+    .map(({ node }) => node);
+}
+
+/** Returns the steps with each unawaited query that the event does not need as background work, unless the owner has chosen to wait. */
+export function withBackgroundQueries(state: PlanState): readonly Step[] {
+  const { code, verdict } = state;
+  let { steps } = state;
+  if (!code.isJoined || state.kind !== 'handler') return steps;
+  for (const query of steps.filter(isQuery)) {
+    const start = flowOf(query, true).detached.at(-1);
+    if (start === undefined || start.callback !== undefined || !steps.includes(query)) continue;
+    const { node } = useOf(start.node);
+    const id = callQuestionId(state, 'unawaited', start.node, [WAIT]);
+    if (verdict.answerTo(id) !== undefined || !ts.isCallExpression(node)) continue;
+    const work = { kind: 'external', role: 'background', frame: start.frame, node } as const;
+    if (!canFollowCommit({ ...state, steps }, work)) continue;
+    verdict.notes.add(`To commit ${describe(node)} with the event instead: --answer ${id}=wait`);
+    steps = steps.flatMap((step): Step[] => (step === query ? [work] : isUnder(step, work) ? [] : [step]));
+  }
+  return steps;
+}
+
+function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
+  const { steps, findings } = state;
+  const inner = steps.filter((step) => isUnder(step, work));
+  const others = steps.filter(isQuery).filter((step) => !inner.includes(step));
+  const events = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
+  const isApart = (query: QueryStep): boolean =>
+    query.enlistment === 'needed' &&
+    (!query.isLazy || useOf(query.node).isStarted || useOf(query.node).kind === 'awaited') &&
+    flowOf(query, true).isUnawaited &&
+    sharesNoTable(state, query, others) &&
+    !tablesOf(state, query).some((table) => events.some((name) => name.includes(table)));
+  return (
+    isBesideEvents(work.node, findings) &&
+    others.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
+    // It may be given a transaction, which has ended by then.
+    !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&
+    !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
+    !inner.some(isPublish) &&
+    inner.filter(isQuery).every(isApart) &&
+    isDeferrable(work) &&
+    !isReliedOn(work) &&
+    !isInFailurePath(work) &&
+    !readsChangingVariable(work) &&
+    !seesOtherValues(state, work)
+  );
+}
+
+/** Whether a read gives the same rows inside and outside the transaction, so that other requests may get them too. */
+export function isUnaffectedRead(state: PlanState, step: QueryStep): boolean {
+  const { code, steps } = state;
+  return (
+    code.isJoined &&
+    code.context.service.database !== 'mongodb' &&
+    step.action === 'read' &&
+    rowChangeOf(code, step) === null &&
+    !/\b(?:include|relations|populate|withGraph\w+)\b|join/i.test(step.node.getText()) &&
+    sharesNoTable(state, step, steps.filter(isWrite))
+  );
+}
+
+/** Whether a promise is put into a field from which the span then awaits it. Otherwise the field could keep the error of a rollback. */
+export function isAwaitedFromField({ frame, node }: Level): boolean {
+  const { parent } = useOf(node).node;
+  const variable = ts.isVariableDeclaration(parent) ? parent.name.getText() : null;
+  const kept = assignmentsOf(frame.fn).find(({ right }) => isInside(node, right) || right.getText() === variable);
+  if (kept === undefined) return false;
+  const isAwaited = (each: ts.Node): boolean =>
+    (each === kept || (each.pos >= kept.end && each.getText() === kept.left.getText())) &&
+    ts.findAncestor(each, ts.isFunctionLike) === frame.fn &&
+    !flowOf({ frame, node: each }, true).isUnawaited;
+  return findIn(frame.fn, isAwaited) !== undefined;
+}
+
+/** False if a table is not known. */
+function sharesNoTable(state: PlanState, query: QueryStep, others: readonly QueryStep[]): boolean {
+  const own = tablesOf(state, query);
+  const isOther = (tables: readonly string[]): boolean =>
+    tables.length > 0 && !tables.some((each) => own.includes(each));
+  return (
+    own.length > 0 &&
+    others
+      .filter(({ action }) => action === 'read' || action === 'write')
+      .every((step) => isOther(tablesOf(state, step)))
+  );
+}
+
+function tablesOf({ code, findings }: PlanState, step: QueryStep): readonly string[] {
+  if (step.action !== 'write') return tablesReadBy(code, step.node);
+  const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
+  return [rowChangeOf(code, step)?.table ?? '', normalize(write?.target ?? '')].filter((table) => table !== '');
+}

@@ -1,0 +1,86 @@
+/** Branches of a helper that the constant arguments of one call rule out. They are neither judged nor edited for that call. */
+import { oncePerObject } from '../../../core/memo.js';
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode, unwrap } from '../../../editing/ast.js';
+import { assignedNames } from '../../../editing/scope.js';
+import { alwaysExits } from './exits.js';
+import { methodOf } from './external-calls.js';
+import { parameterOf } from './function-values.js';
+import type { Frame } from './trace.js';
+
+/** A node runs only if `test` is truthy, or falsy. With `cases`, only if it is one of them. */
+type Condition = { readonly test: ts.Expression } & (
+  { readonly holds: boolean } | { readonly cases: readonly ts.Expression[] }
+);
+type Constant = { readonly value: string | boolean | undefined } | null;
+
+export function isRuledOut(node: ts.Node, frame: Frame): boolean {
+  if (frame.kind !== 'call') return false;
+  return conditionsOf(node).some((condition) => {
+    const known = constantOf(condition.test, frame);
+    if (known === null) return false;
+    if ('holds' in condition) return Boolean(known.value) !== condition.holds;
+    return condition.cases.every((each) => (constantOf(each, frame) ?? known).value !== known.value);
+  });
+}
+
+const conditionsOf: (node: ts.Node) => readonly Condition[] = oncePerObject((node: ts.Node) =>
+  isFunctionNode(node) || ts.isSourceFile(node) ? [] : [...ownConditions(node), ...conditionsOf(node.parent)],
+);
+
+function ownConditions(node: ts.Node): readonly Condition[] {
+  const { parent } = node;
+  if (ts.isIfStatement(parent) && node !== parent.expression)
+    return [{ test: parent.expression, holds: node === parent.thenStatement }];
+  if (!ts.isCaseClause(node)) return [];
+  const upToHere = node.parent.clauses.filter(({ pos }) => pos <= node.pos);
+  const ends = ({ statements }: ts.CaseOrDefaultClause): boolean =>
+    statements.some((each) => ts.isBreakStatement(each) || alwaysExits(each));
+  const entries = upToHere.slice(upToHere.slice(0, -1).findLastIndex(ends) + 1);
+  return entries.every(ts.isCaseClause)
+    ? [{ test: node.parent.parent.expression, cases: entries.map(({ expression }) => expression) }]
+    : [];
+}
+
+function constantOf(written: ts.Expression, frame: Frame): Constant {
+  const node = unwrap(written);
+  if (ts.isStringLiteralLike(node)) return { value: node.text };
+  if (node.kind === ts.SyntaxKind.TrueKeyword) return { value: true };
+  if (node.kind === ts.SyntaxKind.FalseKeyword) return { value: false };
+  if (ts.isPrefixUnaryExpression(node) && node.operator === ts.SyntaxKind.ExclamationToken) {
+    const operand = constantOf(node.operand, frame);
+    return operand && { value: !operand.value };
+  }
+  if (!ts.isBinaryExpression(node)) return argumentFor(node, frame);
+  const operator = node.operatorToken.getText();
+  const left = constantOf(node.left, frame);
+  if (left === null) return null;
+  const right = constantOf(node.right, frame);
+  if (operator === '&&') return left.value ? right : left;
+  return right !== null && /^[=!]==$/.test(operator)
+    ? { value: (left.value === right.value) === (operator === '===') }
+    : null;
+}
+
+/** Only a call by the function's own name is certain to pass its arguments as they stand. */
+function argumentFor(name: ts.Expression, { fn, site, parent, kind }: Frame): Constant {
+  const parameter = parameterOf(name);
+  if (parameter?.parent !== fn || kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site))
+    return null;
+  const isDirect =
+    methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() &&
+    decoratorsOf(fn).length === 0 &&
+    fn.parameters[0]?.name.getText() !== 'this' &&
+    !site.arguments.some(ts.isSpreadElement);
+  if (
+    !isDirect ||
+    !ts.isIdentifier(parameter.name) ||
+    parameter.dotDotDotToken ||
+    assignedNames(fn).has(name.getText())
+  )
+    return null;
+  const argument = site.arguments[fn.parameters.indexOf(parameter)];
+  const given = argument === undefined ? { value: undefined } : constantOf(argument, parent);
+  if (given === null || given.value !== undefined || parameter.initializer === undefined) return given;
+  return constantOf(parameter.initializer, { fn, site: null, parent, kind });
+}

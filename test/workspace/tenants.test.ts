@@ -1,0 +1,15 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { findTenantSwitches } from '../../src/workspace/tenants.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+
+test("a library's own run time does not count as a switch between tenants", () => {
+  const session = readFileSync('templates/outbox/pool/session.ts', 'utf8');
+  const workspace = memoryWorkspace({
+    'libs/db/outbox/runtime/pool/session.ts': session,
+    'libs/db/outbox/runtime/pool/joined-scope.ts': '',
+    'src/pool/session.ts': 'db.query(`SET search_path TO ${tenant}`);',
+  });
+  const found = findTenantSwitches(workspace, { root: '.', outbox: 'src/outbox', database: 'postgresql' });
+  expect(found.map(({ file }) => file)).toEqual(['src/pool/session.ts']);
+});
