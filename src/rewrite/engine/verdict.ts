@@ -19,6 +19,9 @@ export interface Decision extends Question {
   readonly choices: readonly [Choice, ...Choice[]];
 }
 
+/** What the catalogue in `questions/` has of a question. The rule that asks it adds the id. */
+export type Wording = Pick<Decision, 'text' | 'choices'>;
+
 /** Collects every reason against a rewrite, and every question that it depends on. */
 export class Verdict {
   readonly reasons: Reason[] = [];

@@ -14,6 +14,7 @@ import { PhpCode } from '../trace/code.js';
 import { hasOwnMiddleware, transportsOf } from '../trace/routing.js';
 import { renderIntegrationEvent } from './classes.js';
 import { decorateLocators } from './locators.js';
+import { integrationEventQuestion } from '../../engine/questions/messages.js';
 
 /** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
 export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {
@@ -132,16 +133,10 @@ function checkConsumers({ code, verdict }: Plan, message: string): void {
       .map(({ path }) => `'${path}'`),
   ];
   if (readers.length > 0)
-    verdict.ask(
-      questionId('integration-event', message),
-      `These get the integration event in place of '${shortName(message)}': ${[...new Set(readers)].join(', ')}. Are they ready for it?`,
-      [
-        {
-          value: 'yes',
-          text: "What looks for the old class no longer finds it in the relay's copy. A consumer or serializer that does not know the new class rejects that copy, and at outbox-only the message is lost.",
-        },
-      ],
-    );
+    verdict.decide({
+      id: questionId('integration-event', message),
+      ...integrationEventQuestion(shortName(message), [...new Set(readers)].join(', ')),
+    });
 }
 
 /** An undo leaves the mapping, switched off. */

@@ -14,6 +14,7 @@ import { insertItems, isSpread, keyOf } from '../source/lists.js';
 import { requiredCount, setterName } from '../source/members.js';
 import { ancestorsOf, describe, findAll, nameOf, parametersOf, type Located } from '../source/nodes.js';
 import { listOf, targetOf, type Construction } from './constructions.js';
+import { testsQuestion } from '../../engine/questions/calls.js';
 
 /** What a class gets, and how. */
 export interface Injection {
@@ -81,12 +82,7 @@ export function renderDoubles({ context }: Plan['code'], edits: readonly Edit[])
 }
 
 export function askAboutTests(plan: Plan, sites: readonly Located[], why: string): void {
-  ask(
-    plan,
-    ['tests'],
-    `A test builds the class by hand: ${sites.slice(0, 3).map(describe).join(', ')}. ${why} Will you adapt the test?`,
-    [{ value: 'by-hand', text: 'The test may fail until you do.' }],
-  );
+  ask(plan, ['tests'], testsQuestion(sites.slice(0, 3).map(describe).join(', '), why));
 }
 
 function addArguments(site: Construction, values: Values, constructor: PhpNode | undefined): readonly Edit[] | null {

@@ -5,16 +5,7 @@ import { isInside, isWrite, mayPrecede, rootOf, loopsAround, type Level, type St
 import { parameterOf } from '../trace/types.js';
 import { statementsAround, type CommitPoint } from './partial-commits.js';
 import { answerTo, ask, type ScopePlan } from './plan-state.js';
-
-const ONE_TRANSACTION = {
-  value: 'one-transaction',
-  text: 'Nothing is committed or sent before the last round. Locks are held until then, so other requests may wait or deadlock. One bad row undoes all rounds, and a retry repeats what they did outside the database.',
-};
-
-const EACH_BATCH = {
-  value: 'each-batch',
-  text: 'Each batch commits as it does today, with the messages up to there. A crash or a failure leaves the earlier writes without the messages that would have followed, and the earlier messages without what was not yet flushed.',
-};
+import { PHP_EACH_BATCH, PHP_ONE_TRANSACTION, batchText } from '../../engine/questions/errors.js';
 
 /** A loop that commits round by round goes on doing so if each batch has its own messages. Otherwise its owner decides. */
 export function checkBatches(plan: ScopePlan): void {
@@ -24,14 +15,15 @@ export function checkBatches(plan: ScopePlan): void {
   const loop = stuck ?? loops[0];
   if (loop === undefined) return;
   const isClear = stuck === undefined && answerTo(plan, 'batch') === undefined && hasOwnMessages(plan, loops);
-  const question = `${describe(loop)} commits round by round today. May all rounds become one transaction?`;
   if (isClear)
     plan.verdict.notes.add(
       `Each batch of ${describe(loop)} still commits by itself, now with its messages, which are sent after that commit.`,
     );
   else if (
-    ask(plan, ['batch'], question, stuck === undefined ? [ONE_TRANSACTION, EACH_BATCH] : [ONE_TRANSACTION]) !==
-    EACH_BATCH.value
+    ask(plan, ['batch'], {
+      text: batchText(describe(loop)),
+      choices: stuck === undefined ? [PHP_ONE_TRANSACTION, PHP_EACH_BATCH] : [PHP_ONE_TRANSACTION],
+    }) !== PHP_EACH_BATCH.value
   )
     return;
   const ends = points.flat();

@@ -4,7 +4,7 @@ import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../fro
 import type { Decision } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import { isCommittedBetween } from './partial-commits.js';
-import { assumeKeep, KEEP } from './throws.js';
+import { assumeKeep } from './throws.js';
 import { answerTo, idOf, type ScopePlan } from './plan-state.js';
 import { surveyOf } from '../trace/traces.js';
 import { hasOwnMiddleware } from '../trace/routing.js';
@@ -24,6 +24,7 @@ import { flushesAfterRequest } from './late-flushes.js';
 import { classAround, createdClass } from '../source/project.js';
 import { catchAround, isWrite, mayPrecede, picking, rethrows, swallowersOf, type Step } from '../trace/steps.js';
 import { callsOf, methodAround } from './callers.js';
+import { PHP_KEEP, PHP_CLOSE, closedText } from '../../engine/questions/errors.js';
 
 /**
  * A scope that fails after a flush closes the entity manager, which still takes the rolled-back changes for saved.
@@ -48,18 +49,13 @@ export function checkClosedManager(plan: ScopePlan): void {
     !steps.some((step) => abortsTransaction(plan, step) && mayFail(step));
   const question: Decision = {
     id: idOf(plan, 'closed'),
-    text: `${describe(clause)} goes on after an error, as from ${describe(cause)}. The scope would then have rolled its writes back and closed the entity manager. Can the code that follows do without it? If not, move the 'try' into the scope, or call 'resetManager' there.`,
-    choices: canKeep ? [CLOSE, KEEP] : [CLOSE],
+    text: closedText(describe(clause), describe(cause)),
+    choices: canKeep ? [PHP_CLOSE, PHP_KEEP] : [PHP_CLOSE],
   };
   const keeps =
-    canKeep && !plan.isJoined ? assumeKeep(plan, question, cause) : plan.verdict.decide(question) === KEEP.value;
+    canKeep && !plan.isJoined ? assumeKeep(plan, question, cause) : plan.verdict.decide(question) === PHP_KEEP.value;
   if (canKeep) partial.keeps = keeps;
 }
-
-const CLOSE = {
-  value: 'yes',
-  text: "After such an error the writes are undone, and every later 'persist' or 'flush' of this request or command throws. A failure that the code records is lost, and so are the remaining rounds of a loop.",
-};
 
 function abortsTransaction({ code }: ScopePlan, { kind, transactions }: Step): boolean {
   return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;

@@ -10,6 +10,7 @@ import { describe, nameOf, parametersOf, type Located } from '../source/nodes.js
 import { classAround, declaredClass, findMethod } from '../source/project.js';
 import { isWrite, levelsOf, type Step } from '../trace/steps.js';
 import { isWiredByName } from '../trace/wiring.js';
+import { entityManagerQuestion } from '../../engine/questions/databases.js';
 
 /** The tables are on the default connection, and so is the transaction. Asks if a write may use another one. */
 export function checkConnection(plan: ScopePlan): void {
@@ -27,16 +28,10 @@ export function checkConnection(plan: ScopePlan): void {
     plan.verdict.answerTo(own) === undefined &&
     writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
   if (doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code)))
-    plan.verdict.ask(
-      isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
-      `The service has several Doctrine connections or entity managers. Does ${doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)} use the default entity manager, or its connection?`,
-      [
-        {
-          value: 'yes',
-          text: 'A write on another connection would still commit on its own: a crash loses its event, and a rollback leaves the write. It may also wait for a lock that the scope holds, until a timeout.',
-        },
-      ],
-    );
+    plan.verdict.decide({
+      id: isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
+      ...entityManagerQuestion(doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)),
+    });
 }
 
 function mayUseOther(code: PhpCode, write: Step): boolean {

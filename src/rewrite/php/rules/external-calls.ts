@@ -10,31 +10,16 @@ import { findDeferrals } from './deferral.js';
 import { isHarmlessRead } from './outside-reads.js';
 import { followsOpenWrite, statementsAround, type CommitPoint } from './partial-commits.js';
 import { answerTo, idOf, type ScopePlan } from './plan-state.js';
-
-const INSIDE = {
-  value: 'inside',
-  text: 'It runs before the commit. A crash or a failed commit after it undoes the write but not the call, so a retry repeats the call: a second payment, a second mail. The transaction and its locks are held meanwhile, and the receiver cannot see the write. A failure of the call rolls the write back and closes the entity manager. If it frees a lock, the next request gets in before the write is visible. If it clears a cache, another request can cache the old row again before the commit.',
-};
-
-const COMMIT_BEFORE = {
-  value: 'commit-before',
-  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
-};
+import { PHP_COMMIT_BEFORE, PHP_INSIDE, phpAfterChoice, phpExternalText } from '../../engine/questions/calls.js';
 
 const LATE_FAILURE = 'If it fails, the caller still gets the error, but the messages after it are sent.';
 
-const AFTER = {
-  value: 'after',
-  text: `It runs after the commit, in the old order. The relay does not wait for it. ${LATE_FAILURE}`,
-};
+const AFTER = phpAfterChoice(LATE_FAILURE);
 
 const AS_TODAY = {
-  value: COMMIT_BEFORE.value,
+  value: PHP_COMMIT_BEFORE.value,
   reason: 'The call then finds the earlier writes committed, as it does today, and no rollback can undo them.',
 };
-
-const QUESTION =
-  'can run after a write and may reach outside the process. May that happen inside the transaction? If not, move it after the last publish.';
 
 /** Asks about the calls that may leave the process: once for each place that allows a commit, and once for all others. */
 export function checkExternalCalls(plan: ScopePlan): void {
@@ -47,12 +32,12 @@ export function checkExternalCalls(plan: ScopePlan): void {
     const late = group.filter((step) => followsOpenWrite(plan, step));
     if (late.length === 0) continue;
     const points = findCommitPoints(plan, late);
-    if (points.length === 0 && answerTo(plan, 'external', name) !== INSIDE.value) rest.set(name, late);
-    else if (decideAlone(plan, name, late, points.length > 0) === COMMIT_BEFORE.value)
+    if (points.length === 0 && answerTo(plan, 'external', name) !== PHP_INSIDE.value) rest.set(name, late);
+    else if (decideAlone(plan, name, late, points.length > 0) === PHP_COMMIT_BEFORE.value)
       plan.partial?.points.push(...points);
   }
   // The id tells which calls an answer was given for. An answer for all of them overrides their defaults.
-  const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === INSIDE.value;
+  const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === PHP_INSIDE.value;
   const open = isAnswered ? rest : takeDefaults(plan, rest);
   if (open.size > 0) plan.verdict.decide(toQuestion(plan, joinNames([...open.keys()]), [...open.values()]));
   const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
@@ -83,13 +68,13 @@ function takeDefaults(plan: ScopePlan, calls: CallsByName): CallsByName {
 }
 
 function decideAlone(plan: ScopePlan, name: string, calls: readonly Step[], canCommit: boolean): string {
-  const question = toQuestion(plan, name, [calls], ...(canCommit ? [COMMIT_BEFORE] : []));
+  const question = toQuestion(plan, name, [calls], ...(canCommit ? [PHP_COMMIT_BEFORE] : []));
   if (!calls.every((step) => isHarmlessRead(plan, step)))
     return plan.verdict.decide(canCommit ? { ...question, recommended: AS_TODAY } : question);
   const reads = calls.filter((step) => outsideEffectOf(plan.code, step) !== 'none');
-  if (reads.length === 0 && answerTo(plan, 'external', name) === undefined) return INSIDE.value;
+  if (reads.length === 0 && answerTo(plan, 'external', name) === undefined) return PHP_INSIDE.value;
   const note = `${listOf(reads)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`;
-  return plan.verdict.assume(question, INSIDE.value, note);
+  return plan.verdict.assume(question, PHP_INSIDE.value, note);
 }
 
 function joinNames([first = '', ...more]: readonly string[]): string {
@@ -108,7 +93,7 @@ function toQuestion(
     .map((parts) => parts.join(''))
     .reverse()
     .join(' and ');
-  return { id: idOf(plan, 'external', name), text: `${text} ${QUESTION}`, choices: [INSIDE, ...others] };
+  return { id: idOf(plan, 'external', name), text: phpExternalText(text), choices: [PHP_INSIDE, ...others] };
 }
 
 const writesAndPublishes = picking('flush', 'statement', 'publish');

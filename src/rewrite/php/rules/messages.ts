@@ -7,6 +7,7 @@ import type { PhpCode } from '../trace/code.js';
 import type { Plan } from './plan-state.js';
 import { findMethod, propertiesOf, type PhpClass } from '../source/project.js';
 import { isEntity } from '../trace/entities.js';
+import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../engine/questions/messages.js';
 
 /** Checks that messages of a class can be stored. */
 export function checkMessage(plan: Plan, message: string): void {
@@ -16,16 +17,7 @@ export function checkMessage(plan: Plan, message: string): void {
     .flatMap(({ type }) => (type === null ? [] : (code.project.findClass(type) ?? [])))
     .find((each) => isEntity(code, each));
   if (held !== undefined)
-    verdict.ask(
-      questionId('entity', message),
-      `'${shortName(message)}' holds the entity '${shortName(held.name)}'. May the outbox store it, with its loaded relations? It is safer to give the message the entity's id.`,
-      [
-        {
-          value: 'store',
-          text: 'The row holds a copy of all that the entity refers to, also secrets and personal data. A value that cannot be stored fails the request with its write, and the relay cannot deliver a class that neither a property type nor a route names.',
-        },
-      ],
-    );
+    verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
   noteFields(plan, message);
   checkEventId(plan, message);
 }
@@ -83,16 +75,10 @@ export function checkEventId({ code, verdict }: Plan, message: string): void {
     owner.file.text,
   );
   if (isGenerated || /\boccurred(?:On|At)\b/.test(owner.file.text)) return;
-  verdict.ask(
-    questionId('event-id', owner.name),
-    `'${shortName(owner.name)}' (${owner.file.path}) has an 'eventId'. Does that identify the message, and not something that the message is about? If not, rename it.`,
-    [
-      {
-        value: 'yes',
-        text: "An inbox skips a message whose 'eventId' it has seen before. If different messages share one, all but the first are lost without an error.",
-      },
-    ],
-  );
+  verdict.decide({
+    id: questionId('event-id', owner.name),
+    ...eventIdQuestion(shortName(owner.name), owner.file.path),
+  });
 }
 
 /** Messenger cannot decode an envelope with a stamp whose class it lacks, and drops it. */
@@ -110,14 +96,5 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
   )
     return;
   const stamp = code.generatedClass('EventIdStamp');
-  verdict.ask(
-    questionId('consumer', message),
-    `No handler of this service consumes '${shortName(message)}'. It will carry a '${stamp}', and Messenger rejects a message with a stamp whose class is missing. Does each consumer have that class, or ignore stamps?`,
-    [
-      {
-        value: 'yes',
-        text: 'Each message gets the stamp. A consumer that lacks its class rejects every message, and those are lost. Deploy the consumers first.',
-      },
-    ],
-  );
+  verdict.decide({ id: questionId('consumer', message), ...consumerQuestion(shortName(message), stamp) });
 }

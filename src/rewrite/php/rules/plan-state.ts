@@ -1,6 +1,5 @@
 import type { Finding } from '../../../core/finding.js';
-import type { Choice } from '../../../core/outcome.js';
-import { questionId, type Verdict } from '../../engine/verdict.js';
+import { questionId, type Verdict, type Wording } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Region } from '../source/region.js';
 import type { Step } from '../trace/steps.js';
@@ -34,8 +33,7 @@ export interface ScopePlan extends Plan {
 export function ask(
   { subject, verdict }: Plan,
   [kind, ...details]: readonly [string, ...string[]],
-  text: string,
-  choices: readonly [Choice, ...Choice[]],
+  { text, choices }: Wording,
 ): string {
   return verdict.ask(questionId(kind, subject.file, subject.name, ...details), text, choices);
 }

@@ -13,14 +13,10 @@ import {
 import { withoutEnvelope } from '../trace/types.js';
 import { isToOwnDatabase } from './own-database.js';
 import { failureAround, outlivesFailure } from './throws.js';
+import { PHP_GO_ON, mixedSendsText, skippedReactionText } from '../../engine/questions/sends.js';
 
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
-
-const GO_ON = {
-  value: 'go-on',
-  text: 'A failed send is only logged: the write stands, and no fallback, compensation or error response follows. A stored message waits until the relay runs after the cut-over, and one that the scope does not store is lost.',
-};
 
 /** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
 export function checkSends(plan: ScopePlan): boolean {
@@ -41,12 +37,7 @@ export function checkSends(plan: ScopePlan): boolean {
   const uncaught = publishes.find((step) => !caught.includes(step));
   if (first === undefined) return false;
   if (uncaught !== undefined)
-    ask(
-      plan,
-      ['send'],
-      `A failed send is caught for ${describe(first)} and thrown for ${describe(uncaught)}. A scope treats all alike. May the code go on after either?`,
-      [GO_ON],
-    );
+    ask(plan, ['send'], { text: mixedSendsText(describe(first), describe(uncaught)), choices: [PHP_GO_ON] });
   plan.verdict.notes.add(
     `A failed send no longer reaches the 'catch' around ${describe(first)}. The outbox logs it, and the relay sends the stored copy.`,
   );
@@ -130,12 +121,7 @@ function checkCatch(plan: ScopePlan, step: Step): boolean {
   const [clause] = swallowersOf(step, SEND_ERRORS);
   const reacting = [...(clause === undefined ? [] : [clause]), ...compensationsOf(step)].find(doesMoreThanLog);
   if (reacting !== undefined)
-    ask(
-      plan,
-      ['send'],
-      `${describe(reacting)} no longer runs when the send of ${describe(step)} fails. May the code go on as if it had succeeded?`,
-      [GO_ON],
-    );
+    ask(plan, ['send'], { text: skippedReactionText(describe(reacting), describe(step)), choices: [PHP_GO_ON] });
   return clause !== undefined;
 }
 

@@ -6,14 +6,13 @@ import {
   describeOpposedUpdates,
   raiseHazard,
   READ_COMMITTED,
-  SQL_TIME,
   toDeadlockQuestion,
   toIsolationQuestion,
-  toTableKey,
   toTimeQuestion,
   toVisibilityQuestion,
   type HazardQuestion,
-} from '../../engine/shared-transaction.js';
+} from '../../engine/questions/concurrency.js';
+import { SQL_TIME, toTableKey } from '../../engine/shared-transaction.js';
 import { isOrderedByTime } from '../../engine/time-order.js';
 import { questionId } from '../../engine/verdict.js';
 import { argumentsOf, describe, nameOf } from '../source/nodes.js';

@@ -6,6 +6,7 @@ import { argumentValues, describe } from '../source/nodes.js';
 import { oncePerService } from '../trace/code.js';
 import { isWrite, mayPrecede, type Step } from '../trace/steps.js';
 import type { Plan, ScopePlan } from './plan-state.js';
+import { tenantsQuestion } from '../../engine/questions/databases.js';
 
 const findDatabaseSwitch = oncePerService(({ project }) =>
   project
@@ -24,16 +25,7 @@ export function checkTenantTables({ code, verdict }: Plan, role: 'outbox' | 'inb
   else if (tables !== null) verdict.refuse(`no-${role}`, `${tables.message} ${tables.fix}`);
   const file = findDatabaseSwitch(code);
   if (file === undefined) return;
-  verdict.ask(
-    questionId('database', file.path),
-    `'${file.path}' chooses a connection's database at run time, as for tenants. Does each database of the default connection get the tables and a relay of its own?`,
-    [
-      {
-        value: 'yes',
-        text: 'Rows go to the database that is selected at the time. Without the tables there, every call fails. Without a relay there, its events are never delivered at outbox-only, and no check or metric shows that.',
-      },
-    ],
-  );
+  verdict.decide({ id: questionId('database', file.path), ...tenantsQuestion(file.path) });
 }
 
 const SETTING =

@@ -19,17 +19,13 @@ import {
 import { findOuterTransactions } from './callers.js';
 import { followsOpenWrite } from './partial-commits.js';
 import { answerTo, ask, idOf, type ScopePlan } from './plan-state.js';
+import { PHP_KEEP, PHP_ROLL_BACK, phpThrowText } from '../../engine/questions/errors.js';
 
 /** Errors that show a fault of the program. Nobody relies on the write before one of them. */
 const FAULTS = /^(?:Logic|InvalidArgument|UnexpectedValue|BadMethodCall|OutOfRange|Length)Exception$|^\w*Error$/;
 /** Functions that only read or convert a value. */
 const CONVERSIONS =
   /^(?:__construct$|(?:to|from|map|get|is|has|serialize|normalize|transform|format|build|make)(?:[A-Z]|$))/;
-
-export const KEEP = {
-  value: 'keep',
-  text: 'After an error, the scope commits what was written and dispatched so far and throws the error on. An error between a write and its publish still leaves that write without its event, and one between a publish and its flush the event without its write, as it does today; a crash does neither. A deadlock, a lost connection, or on PostgreSQL a failed query outside a flush, still rolls everything back and closes the entity manager, and a write or a dispatch after it throws an error of its own.',
-};
 
 /** Decides whether an error rolls the work back. The work stands, as it does today, wherever the scope can keep it. */
 export function checkThrows(plan: ScopePlan): void {
@@ -48,24 +44,24 @@ export function checkThrows(plan: ScopePlan): void {
   if (partial !== undefined && (isAnnounced || (isLate && answerTo(plan, 'throw') === undefined)))
     return keepWork(plan, announcing[0] ?? first);
   if (first.kind === 'publish') return;
-  const question =
-    recording === undefined
-      ? 'can run after a write or a publish, which stands today. May it roll that back?'
-      : "is in a 'finally', so it also writes after an error, and that write stands today. May the error roll it back?";
-  const text = `${describe(first)}${viaText(first)} ${question}`;
-  if (partial === undefined) ask(plan, ['throw'], text, [ROLL_BACK]);
-  else partial.keeps = assumeKeep(plan, { id: idOf(plan, 'throw'), text, choices: [ROLL_BACK, KEEP] }, first);
+  const text = phpThrowText({
+    statement: describe(first),
+    via: viaText(first),
+    recordsNothing: recording === undefined,
+  });
+  if (partial === undefined) ask(plan, ['throw'], { text, choices: [PHP_ROLL_BACK] });
+  else partial.keeps = assumeKeep(plan, { id: idOf(plan, 'throw'), text, choices: [PHP_ROLL_BACK, PHP_KEEP] }, first);
 }
 
 /** Returns true unless the owner has chosen the rollback. */
 export function assumeKeep({ verdict }: ScopePlan, question: Decision, cause: Step): boolean {
-  const note = `The scope has 'keep: true' because of ${describe(cause)}. ${KEEP.text} A rollback is the stricter choice.`;
-  return verdict.assume(question, KEEP.value, note) === KEEP.value;
+  const note = `The scope has 'keep: true' because of ${describe(cause)}. ${PHP_KEEP.text} A rollback is the stricter choice.`;
+  return verdict.assume(question, PHP_KEEP.value, note) === PHP_KEEP.value;
 }
 
 function keepWork({ partial, verdict }: ScopePlan, cause: Step): void {
   if (partial !== undefined) partial.keeps = true;
-  verdict.notes.add(`The scope has 'keep: true' because of ${describe(cause)}. ${KEEP.text}`);
+  verdict.notes.add(`The scope has 'keep: true' because of ${describe(cause)}. ${PHP_KEEP.text}`);
 }
 
 /** Whether an error at a step can only come after the writes and their messages. */
@@ -101,11 +97,6 @@ export function outlivesFailure(plan: ScopePlan, publish: Step): boolean {
     !isInside(step, clause);
   return !isJoined && !hasOuter && publish.transactions.length === 0 && (code.isOnMysql || !steps.some(mayAbort));
 }
-
-const ROLL_BACK = {
-  value: 'roll-back',
-  text: 'An error undoes every write since the last commit, also a failure state, an attempt counter or the record of a payment that was made, so a retry starts from there. None of their messages is sent, and the entity manager is closed.',
-};
 
 /** Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region. */
 function recordsFailure(step: Step): boolean {

@@ -21,6 +21,7 @@ import { classAround, propertiesOf, type PhpClass } from '../source/project.js';
 import { receiverClass } from '../trace/external-calls.js';
 import { isInside, levelsOf, swallowersOf, type Level, type Step } from '../trace/steps.js';
 import { classOf } from '../trace/types.js';
+import { BEAR_DUPLICATES, clientDuplicatesText } from '../../engine/questions/messages.js';
 
 export interface ClientCall extends Level {
   /** Null if the call goes through `publishWith` already. */
@@ -133,13 +134,10 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
   requireGenerated(plan, 'Outbox.php', 'function publishWith(');
   if (call.route !== null) checkPortInKernels(plan, call.route.owner);
   const isAmqp = bus !== 'enqueue' && stepsBelow(plan.steps, call).length === 0;
-  const ids = isAmqp
-    ? "Both copies have one 'message_id', but no generated inbox reads it"
-    : "Consumers cannot tell the relay's copy from the original";
   plan.verdict.ask(
     questionId('duplicates', plan.subject.file, plan.subject.name),
-    `${describe(call)} publishes without Messenger. ${ids}. Do its consumers bear each message twice?`,
-    [DUPLICATES],
+    clientDuplicatesText({ call: describe(call), isAmqp }),
+    [BEAR_DUPLICATES],
   );
   plan.verdict.notes.add(
     isAmqp
@@ -147,8 +145,3 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
       : `The relay repeats ${describe(call)} and marks the message as sent when that returns, so it has to send at once and wait for the broker's confirmation. An object in its arguments needs a route, and an id or time that it generates differs between the copies.`,
   );
 }
-
-export const DUPLICATES = {
-  value: 'yes',
-  text: 'From the cut-over until outbox-only, each message arrives twice, and after that whenever the relay retries. No inbox can skip the copy, so its consumer repeats the work.',
-};

@@ -2,7 +2,7 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
-import { toDeadlockQuestion } from '../../engine/shared-transaction.js';
+import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
 import { ask, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { requireGenerated } from '../rules/run-time.js';
 import type { Imports } from '../source/imports.js';
@@ -12,6 +12,7 @@ import { toRegion } from '../source/region.js';
 import { isLockingRead } from '../trace/row-changes.js';
 import { surveyOf, traceRegion } from '../trace/traces.js';
 import { isWrite, rootOf, type Step } from '../trace/steps.js';
+import { delayQuestion } from '../../engine/questions/calls.js';
 
 export const BEFORE_COMMIT =
   "The listener now runs before its flush commits, and its messages are stored with the data. It runs ahead of all other 'postFlush' listeners, also those of bundles, and outside a caller's transaction its messages are sent before those run. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
@@ -45,7 +46,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   if (write !== undefined) {
     const cause = `${describe(write)} would lock rows while those of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
     const { kind, text, choice } = toDeadlockQuestion(cause, false);
-    ask(plan, [kind], text, [choice]);
+    ask(plan, [kind], { text, choices: [choice] });
   }
   askAboutOwnTransactions(plan);
   const partial = { points: [], deferrals: [], keeps: true };
@@ -67,13 +68,7 @@ function askAboutOwnTransactions(plan: Plan): void {
   const [file] = ['->wrapInTransaction(', '->beginTransaction(', '->transactional(']
     .flatMap((call) => code.project.sourcesMentioning(call))
     .filter(({ path }) => !code.isGenerated(path) && !/migration/i.test(path));
-  if (file !== undefined)
-    ask(
-      plan,
-      ['delay'],
-      `'${file.path}' opens a transaction of its own. May the listener's messages for a flush in such a transaction be sent later than today?`,
-      [{ value: 'wait', text: WAITS }],
-    );
+  if (file !== undefined) ask(plan, ['delay'], delayQuestion(file.path, WAITS));
 }
 
 export function markListener(plan: Plan, { file, node }: Located, imports: Imports): Edit {

@@ -30,6 +30,13 @@ import { isWrite, levelsOf, type Step } from '../trace/steps.js';
 import { messageClass } from '../trace/message-class.js';
 import { traceRegion } from '../trace/traces.js';
 import { DEPLOY_FIRST } from './dual-publish.js';
+import {
+  PHP_IDEMPOTENT,
+  PHP_RECORD_AFTER,
+  mailQuestion,
+  phpEffectText,
+  sharedMethodQuestion,
+} from '../../engine/questions/subscribers.js';
 
 const ONCE =
   "The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back. Run the inbox's migration before the workers restart.";
@@ -93,37 +100,16 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
 }
 
 function askAboutEffect(plan: Plan, canRecord: boolean): string {
-  const idempotent = {
-    value: 'idempotent',
-    text: "The handler only gets a comment, and runs again for each copy: a mail or a payment in it is repeated. '--idempotent <reason>' says why that does no harm.",
-  };
-  const recordAfter = {
-    value: 'record-after',
-    text: 'The record commits after the work, and a transaction is open meanwhile. A duplicate is skipped, but after a crash or a failed commit the retry repeats the effect: a second payment, a second mail.',
-  };
-  return ask(
-    plan,
-    ['effect'],
-    `'${plan.subject.name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?`,
-    canRecord ? [recordAfter, idempotent] : [idempotent],
-  );
+  return ask(plan, ['effect'], {
+    text: phpEffectText(plan.subject.name),
+    choices: canRecord ? [PHP_RECORD_AFTER, PHP_IDEMPOTENT] : [PHP_IDEMPOTENT],
+  });
 }
 
 /** A queued mail waits for the commit and is not stored. Today a redelivery repeats it. */
 function checkMails(plan: Plan, steps: readonly Step[]): void {
   const mail = steps.find(({ kind }) => kind === 'mail');
-  if (mail !== undefined)
-    ask(
-      plan,
-      ['mail'],
-      `${describe(mail)} would be queued after the commit, and a redelivery would skip it. May a crash between the two lose the mail?`,
-      [
-        {
-          value: 'at-most-once',
-          text: 'The mail is never queued twice. A crash or a broker outage just after the commit loses it for good.',
-        },
-      ],
-    );
+  if (mail !== undefined) ask(plan, ['mail'], mailQuestion(describe(mail)));
 }
 
 /** Returns the variable that holds the message. */
@@ -159,17 +145,7 @@ function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): s
   const message = declaredClass({ file, node: parameter });
   if (message !== null) checkEventId(plan, message);
   if (owner !== null && code.project.descendants(owner.name).length > Number(isAbstract(owner)))
-    ask(
-      plan,
-      ['subscriptions'],
-      `Several classes share ${who}, and with it one name in the inbox. Does each message reach only one of them? If not, give each a method of its own.`,
-      [
-        {
-          value: 'yes',
-          text: 'If a message does reach several of them, only the first does its work. The others skip it without an error.',
-        },
-      ],
-    );
+    ask(plan, ['subscriptions'], sharedMethodQuestion(who));
   return nameOf(file, parameter);
 }
 

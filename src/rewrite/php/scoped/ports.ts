@@ -27,7 +27,8 @@ import { classOf } from '../trace/types.js';
 import { isWiredByName } from '../trace/wiring.js';
 import { checkPortInKernels } from '../rules/kernels.js';
 import { isEntity } from '../trace/entities.js';
-import { checkClientCall, DUPLICATES, findClientCall, stepsBelow, type ClientCall } from './client-calls.js';
+import { checkClientCall, findClientCall, stepsBelow, type ClientCall } from './client-calls.js';
+import { BEAR_DUPLICATES, portDuplicatesText } from '../../engine/questions/messages.js';
 
 /** A call of a project's publisher that does not end in Messenger. The relay repeats it for each message. */
 export interface PortCall extends Level {
@@ -139,8 +140,8 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
   if (findEventIdOwner(code, call.message) === undefined)
     verdict.ask(
       questionId('duplicates', call.message),
-      `'${shortName(call.message)}' has no 'eventId', and '${shortName(call.port)}' carries no stamp, so consumers cannot tell the relay's copy from the original. Do they bear each message twice? If not, give the class an 'eventId' first.`,
-      [DUPLICATES],
+      portDuplicatesText(shortName(call.message), shortName(call.port)),
+      [BEAR_DUPLICATES],
     );
   verdict.notes.add(
     `The relay calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,

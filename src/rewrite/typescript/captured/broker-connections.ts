@@ -12,6 +12,7 @@ import { constructionsOf, isRepeated } from '../trace/pools.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
+import { connectionQuestion } from '../../engine/questions/messages.js';
 
 /** Returns the connection that the route of a publish has to name, or undefined for the relay's usual one. */
 export function askForConnection(
@@ -28,17 +29,15 @@ export function askForConnection(
   const answer = verdict.assume(
     {
       id: questionId('connection', code.context.service.name, bus.transport, name),
-      text: `The service has several connections for ${bus.transport}, such as ${describe(one)} and ${describe(other)}. Which connection of the relay leads to the same place as ${describe(call)}?`,
-      choices: [
-        {
-          value: 'own',
-          text: `One of its own, '${name}', which 'outboxify relay --write' adds. The relay does not start without ${connectionVariable(name, bus.transport)}. If that leads elsewhere, ${wrong}.`,
-        },
-        {
-          value: 'default',
-          text: `The usual one, which all routes without a 'connection' share. If that leads elsewhere, ${wrong}.`,
-        },
-      ],
+      ...connectionQuestion({
+        transport: bus.transport,
+        one: describe(one),
+        other: describe(other),
+        call: describe(call),
+        name,
+        variable: connectionVariable(name, bus.transport),
+        consequence: wrong,
+      }),
     },
     'own',
     `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,

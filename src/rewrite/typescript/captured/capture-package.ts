@@ -8,6 +8,7 @@ import { describe, fileOf, rangeOf, type PublishStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 import { isPlainFunction, callName } from '../trace/package-publish.js';
 import type { ScopeState } from './scope-edits.js';
+import { entryQuestion, packageQuestion, repeatQuestion } from '../../engine/questions/messages.js';
 
 /** Parameters that say where a message goes. */
 const DESTINATION = /(?:topic|subject|queue|channel|exchange|pattern|type|name|key)\w*$/i;
@@ -59,24 +60,16 @@ function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: Te
   return fields.length === 0 ? '' : `, { ${fields.join(', ')} }`;
 }
 
-const REPEATS =
-  "The arguments are stored, and the relay repeats the call with the message as plain JSON: a Date or an ObjectId arrives as text, and a delay counts from the relay's call. The relay runs no start-up code, so connect or start the client in the route's 'findClient'.";
-
 function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: number): void {
   const { call, method, repeated } = step;
   const callee = code.resolved(call)?.callee;
   const owner = callee?.kind === 'external' ? callee.module : callName(code, step);
   if (repeated?.at === 'client') {
     const { idIn, caveat = '' } = repeated.client;
-    const copies =
-      idIn === false
-        ? ''
-        : "A message that is one JSON object gains 'eventId'. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
-    return void verdict.ask(
-      questionId('repeat', owner, method),
-      `The relay has no publisher for ${describe(call)}, and would repeat that call. Can its subscribers take each message twice, as they will while both the service and the relay send?`,
-      [{ value: 'yes', text: `${REPEATS} ${copies}${caveat}`.trim() }],
-    );
+    return void verdict.decide({
+      id: questionId('repeat', owner, method),
+      ...repeatQuestion({ call: describe(call), lacksId: idIn === false, caveat }),
+    });
   }
   if (repeated?.at === 'entry') {
     const { holdsBack } = repeated;
@@ -85,27 +78,12 @@ function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: n
       holdsBack === null
         ? 'If it hides a failure or does not wait for the broker, the event is lost.'
         : `Here the message may then still wait in ${describe(holdsBack)}: events are lost if that send fails, never runs in the relay, or the process ends first. Make the function wait for the broker before outbox-only.`;
-    return void verdict.ask(
-      questionId('entry', file ?? owner, method),
-      `${describe(call)} can be captured only as a whole. Does it do nothing but publish its ${ordinal(bodyAt)}argument as JSON, with an added field 'eventId' and nothing else of the request? And may an event count as sent once the call has resolved${holdsBack === null ? '' : ', although the broker may not have it yet'}?`,
-      [
-        {
-          value: 'yes',
-          text: `${REPEATS} A row counts as sent when the function has resolved. ${loss} If it drops 'eventId', subscribers process the event twice.`,
-        },
-      ],
-    );
+    return void verdict.decide({
+      id: questionId('entry', file ?? owner, method),
+      ...entryQuestion({ call: describe(call), position: ordinal(bodyAt), isConfirmed: holdsBack === null, loss }),
+    });
   }
-  verdict.ask(
-    questionId('package', owner, method),
-    `No adapter knows ${describe(call)}. Does it only publish its ${ordinal(bodyAt)}argument as JSON, pass an added field 'eventId' on to subscribers, and resolve once the broker has the message?`,
-    [
-      {
-        value: 'yes',
-        text: "The arguments are stored, and the relay repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'. If the package hides a failure, the event counts as sent and is lost; if it drops 'eventId', subscribers process it twice.",
-      },
-    ],
-  );
+  verdict.decide({ id: questionId('package', owner, method), ...packageQuestion(describe(call), ordinal(bodyAt)) });
 }
 
 function ordinal(index: number): string {

@@ -35,6 +35,7 @@ import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../.
 import { quoted } from '../../../editing/style.js';
 import { hasTableCode } from '../../../templates/table-code.js';
 import { findForwardedTo } from './inbox/forwarding.js';
+import { eventIdQuestion, subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 
 /** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
 export const inboxScope = {
@@ -121,16 +122,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     );
   if (work !== null) checkMovable(work, verdict, true);
   if (findIn(host, (node) => ts.isIdentifier(node) && node.text === 'eventId') !== undefined)
-    verdict.ask(
-      handlerQuestionId(state, 'event-id'),
-      `${describe(host)} uses a field 'eventId'. Does that identify the message, and not something that the message is about?`,
-      [
-        {
-          value: 'yes',
-          text: "A message whose 'eventId' has been seen before is skipped. If two different messages can share that value, the second is lost.",
-        },
-      ],
-    );
+    verdict.decide({ id: handlerQuestionId(state, 'event-id'), ...eventIdQuestion(describe(host)) });
   const unread = findUnreadUse(code, subscribed);
   if (unread !== undefined)
     verdict.refuse(
@@ -139,16 +131,10 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     );
   const varying = findVaryingPart(code, subscribed);
   if (varying !== null)
-    verdict.ask(
-      handlerQuestionId(state, 'subscriptions'),
-      `'${name}' may be subscribed several times, with a different ${describe(varying)}, and all share one name in the inbox. Does each event reach only one of them? If not, give each a function of its own.`,
-      [
-        {
-          value: 'yes',
-          text: 'An event that one subscription has processed is skipped by all the others, whose work for it is lost.',
-        },
-      ],
-    );
+    verdict.decide({
+      id: handlerQuestionId(state, 'subscriptions'),
+      ...subscriptionsQuestion(name, describe(varying)),
+    });
   const ambient = code.isJoined ? decoratorsOf(host).find((each) => /Transaction/.test(each.getText())) : undefined;
   if (ambient !== undefined)
     verdict.refuse(

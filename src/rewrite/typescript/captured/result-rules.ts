@@ -9,6 +9,7 @@ import type { Flow } from '../trace/flow.js';
 import { ANSWER, ResultWalk, type ResultUses } from '../trace/results.js';
 import { isInSources } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
+import { resultQuestion } from '../../engine/questions/sends.js';
 
 /** With these options the queue chooses the id, or returns that of an earlier job. */
 const CHOOSES_ID = /\b(?:repeat|deduplication|debounce)\b/;
@@ -64,11 +65,10 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
         ? ['The handler does not wait for the real send, whose failure is logged and left to the relay.']
         : []),
     ];
-    verdict.ask(
-      `${handlerQuestionId(state, 'result')}:${step.bus.transport}`,
-      `The result of ${call} reaches ${describe(statementOf(doubt)?.statement ?? doubt)}, and the broker answers only after the commit. Is a stand-in enough for whoever gets it?`,
-      [{ value: 'stand-in', text: changes.join(' ') }],
-    );
+    verdict.decide({
+      id: `${handlerQuestionId(state, 'result')}:${step.bus.transport}`,
+      ...resultQuestion({ call, reader: describe(statementOf(doubt)?.statement ?? doubt), changes: changes.join(' ') }),
+    });
   } else if (uses.isReturned)
     verdict.notes.add(
       `The handler returns ${text} for ${call}. The callers that were found need no more; tests were not checked.`,

@@ -15,6 +15,7 @@ import { askForConnection } from './broker-connections.js';
 import { unwrapCapture } from './event-types.js';
 import { checkQueueBackend } from './queue-backend.js';
 import { topLevel } from '../trace/top-level.js';
+import { bullmqProQuestion, clientQuestion } from '../../engine/questions/messages.js';
 
 export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
 
@@ -63,13 +64,7 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
 function askAboutPro({ code, verdict }: PlanState, { bus }: PublishStep): void {
   const { root, name } = code.context.service;
   if (bus.transport !== 'bullmq' || code.project.dependency(root, '@taskforcesh/bullmq-pro') === null) return;
-  const text =
-    "Until its 'bullmq-publisher' makes a 'QueuePro', the relay's jobs ignore 'group', and so its order and rate limits.";
-  verdict.ask(
-    questionId('client', name, 'bullmq-pro'),
-    `'${name}' uses BullMQ Pro, and the generated relay adds jobs with BullMQ. Will you change its queue class?`,
-    [{ value: 'by-hand', text }],
-  );
+  verdict.decide({ id: questionId('client', name, 'bullmq-pro'), ...bullmqProQuestion(name) });
 }
 
 /** A client that depends on a parameter or a local variable may differ from one request to the next, unless that only holds it. */
@@ -88,16 +83,7 @@ function askForClient({ verdict }: PlanState, { call }: PublishStep, client: ts.
     ...(owner === undefined ? [] : [owner]),
     client.getText().replace(/^this\./, ''),
   );
-  verdict.ask(
-    id,
-    `The relay has to repeat ${describe(call)}, and the source does not show how it can get ${describe(client)}. Is that the same client for every request, and will you tell the relay where it is?`,
-    [
-      {
-        value: 'by-hand',
-        text: "The route gets a 'findClient' that throws, for you to fill in. The handler works at once, but the relay cannot send this event, and may not start, until you have. If you return another client, the relay's copies go to the wrong broker.",
-      },
-    ],
-  );
+  verdict.decide({ id, ...clientQuestion(describe(call), describe(client)) });
   const name = `${client
     .getText()
     .replace(/\s+/g, '')

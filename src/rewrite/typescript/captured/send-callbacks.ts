@@ -7,6 +7,7 @@ import { ANSWER, ResultWalk } from '../trace/results.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { refuseResult } from './result-rules.js';
 import { identifiersIn } from '../../../editing/scope.js';
+import { confirmQuestion } from '../../engine/questions/sends.js';
 
 /** The files in `buses/` that report success to a callback. */
 const ANSWERS_CALLBACK = /^(?:amqplib|amqp-connection-manager|aws|node-rdkafka|pubsub|redis)$/;
@@ -36,9 +37,5 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until the relay sends it.`;
   if (identifiersIn(callback).every((name) => settlerOf(name, frame) === null))
     return void verdict.notes.add(`The callback of ${describe(call)} ${change}`);
-  verdict.ask(
-    questionId('confirm', fileOf(call), method),
-    `The code waits for the broker to confirm ${describe(call)}, which it does only after the commit. May the code go on without that?`,
-    [{ value: 'go-on', text: `The callback ${change} The caller no longer gets that error.` }],
-  );
+  verdict.decide({ id: questionId('confirm', fileOf(call), method), ...confirmQuestion(describe(call), change) });
 }

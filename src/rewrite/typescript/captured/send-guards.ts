@@ -5,6 +5,7 @@ import { ancestorsOf, describe, fileOf, type PublishStep } from '../trace/trace.
 import { hasExit } from '../trace/uses.js';
 import type { ScopeState } from './scope-edits.js';
 import { asksForClient } from './send-block.js';
+import { skipQuestion } from '../../engine/questions/sends.js';
 
 /** A check that cannot move behind the commit with the send also skips the capture. */
 export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
@@ -15,16 +16,7 @@ export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
     );
   const guard = clientGuard(step);
   if (guard === undefined) return;
-  verdict.ask(
-    questionId('skip', fileOf(call), method),
-    `${describe(guard)} skips the publish while the client is missing or not connected. May the write then commit without its event?`,
-    [
-      {
-        value: 'as-today',
-        text: "The event is then neither stored nor sent, as today, and 'scan' and 'status' do not show that. To keep events while the broker is down, remove the check instead.",
-      },
-    ],
-  );
+  verdict.decide({ id: questionId('skip', fileOf(call), method), ...skipQuestion(describe(guard)) });
 }
 
 /** `capture(bus, link?.channel)` ends the chain, so the call needs a `?.` of its own. */

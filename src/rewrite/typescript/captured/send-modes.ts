@@ -8,6 +8,7 @@ import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
 import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../trace/trace.js';
 import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
 import type { ScopeState } from './scope-edits.js';
+import { sendModeQuestion } from '../../engine/questions/sends.js';
 
 /**
  * The scope tells messages apart by their destination. Where two publishes to one destination differ in their mode or their client,
@@ -89,24 +90,10 @@ function wrap(
 }
 
 function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
-  const answer = state.verdict.ask(
-    handlerQuestionId(state, 'send-mode'),
-    `Messages like that of ${describe(call)} are published on several paths, which differ in whether they wait for the send or catch its error. The scope cannot tell them apart. How should it treat all of them?`,
-    [
-      {
-        value: 'log',
-        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until the relay sends it.',
-      },
-      {
-        value: 'throw',
-        text: 'The handler waits for each send, and throws a failure after the commit, also one that is caught or ignored today.',
-      },
-      {
-        value: 'background',
-        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until the relay sends it.',
-      },
-    ],
-  );
+  const answer = state.verdict.decide({
+    id: handlerQuestionId(state, 'send-mode'),
+    ...sendModeQuestion(describe(call)),
+  });
   return answer === 'log' ? 'caught' : answer === 'throw' ? 'awaited' : 'unawaited';
 }
 

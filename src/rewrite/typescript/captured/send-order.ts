@@ -14,6 +14,7 @@ import { hasExit, useOf } from '../trace/uses.js';
 import { JOB_ID_CHANGES } from './result-rules.js';
 import { callbackOf } from './send-callbacks.js';
 import { indexOf } from '../trace/step-index.js';
+import { orderQuestion } from '../../engine/questions/sends.js';
 
 /** A write that follows an awaited publish may record that the broker has the message. */
 export function askForLaterWrite(
@@ -39,13 +40,12 @@ export function askForLaterWrite(
   if (write === undefined) return;
   const question: Decision = {
     id: handlerQuestionId(state, 'order'),
-    text: `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
-    choices: [
-      {
-        value: 'commit-first',
-        text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${uses?.ids[0] === undefined ? '' : ` ${JOB_ID_CHANGES}`}`,
-      },
-    ],
+    ...orderQuestion({
+      write: describe(write.node),
+      publish: describe(step.call),
+      ignoresJobId: uses?.ids[0] === undefined,
+      jobIdChanges: JOB_ID_CHANGES,
+    }),
   };
   // Without an earlier write, a failed send has so far left nothing behind.
   const isFirstWrite = !followsWrite(state, step, (each) => later.every((other) => other !== each));

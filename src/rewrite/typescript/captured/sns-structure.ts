@@ -2,6 +2,7 @@ import { ts } from '../../../core/typescript.js';
 import { follow, propertyOf, toPattern, type Bound } from '../trace/constants.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { describe, type PublishStep } from '../trace/trace.js';
+import { snsStructureQuestion } from '../../engine/questions/messages.js';
 
 /** SNS delivers a message with a text for each protocol without attributes, so only a text that is a JSON object can carry the id. */
 export function checkSnsStructure(state: PlanState, { bus, call, frame }: PublishStep): void {
@@ -25,14 +26,5 @@ export function checkSnsStructure(state: PlanState, { bus, call, frame }: Publis
     texts && (propertyOf(code, texts, protocol) ?? propertyOf(code, texts, 'default'));
   if (['sqs', 'lambda', 'http', 'https', 'firehose'].every((protocol) => serialized(textFor(protocol)) !== null))
     return;
-  verdict.ask(
-    handlerQuestionId(state, 'sns-structure'),
-    `${describe(call)} has a text for each protocol, and SNS delivers those without attributes. Does every subscriber that must not get a duplicate get a JSON object?`,
-    [
-      {
-        value: 'yes',
-        text: 'The id goes into each such object. Any other text has none: at dual-publish, its subscribers get every event twice, and no inbox can tell.',
-      },
-    ],
-  );
+  verdict.decide({ id: handlerQuestionId(state, 'sns-structure'), ...snsStructureQuestion(describe(call)) });
 }

@@ -28,6 +28,7 @@ import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 import { formatterComments, isLongSpan } from './long-span.js';
+import { returnQuestion } from '../../engine/questions/errors.js';
 
 /** Refuses a span whose meaning would change if it moved into a callback. */
 export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
@@ -100,21 +101,15 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
         `The 'try' around ${describe(exit)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
       );
     else
-      verdict.ask(
-        questionId(
+      verdict.decide({
+        id: questionId(
           'return',
           fileOf(fn),
           functionLabel(fn),
           exit.getText().replace(/^return\s*(?:this\.)?|\([^]*/g, ''),
         ),
-        `The 'try' around ${describe(exit)} does not await that value today. May it?`,
-        [
-          {
-            value: 'await',
-            text: "If the promise rejects, the 'catch' gets the error, which goes straight to the caller today. A 'finally' runs after the promise has settled.",
-          },
-        ],
-      );
+        ...returnQuestion(describe(exit)),
+      });
   }
 }
 

@@ -21,6 +21,12 @@ import {
 import { isTail, useOf } from '../trace/uses.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
+import {
+  commitQuestion,
+  compensationQuestion,
+  outcomeQuestion,
+  skippedCatchQuestion,
+} from '../../engine/questions/errors.js';
 
 /**
  * The commit and the sends happen after the span, so a `catch` inside it no longer sees them fail. Returns the name of
@@ -32,17 +38,7 @@ export function checkCatches(state: PlanState): string | null {
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
       if (frame.parent !== null) verdict.notes.add(`${text}. The relay retries it.`);
-      else
-        verdict.ask(
-          handlerQuestionId(state, 'send'),
-          `${text} (${describe(node)}). May the handler go on as if it had succeeded?`,
-          [
-            {
-              value: 'go-on',
-              text: 'A failed send is logged, and the message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or telling the caller, no longer happens.',
-            },
-          ],
-        );
+      else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
     }
   for (const step of steps.filter(isPublish)) {
     askAboutResponse(state, step);
@@ -63,16 +59,7 @@ export function checkCommitError(state: PlanState): string | null {
   if (write === undefined || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
   const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
   if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
-  verdict.ask(
-    handlerQuestionId(state, 'commit'),
-    `Today a 'catch' takes the error if ${describe(write.node)} fails. The commit now follows that 'catch'. Is an error that this function throws handled?`,
-    [
-      {
-        value: 'throw',
-        text: 'If the commit fails, the function throws. Express 4, a timer or an event emitter would not handle that, and Node ends the process.',
-      },
-    ],
-  );
+  verdict.decide({ id: handlerQuestionId(state, 'commit'), ...commitQuestion(describe(write.node)) });
   return null;
 }
 
@@ -119,16 +106,14 @@ export function isInCatchOf(publish: PublishStep, level: Level): boolean {
 export function askAboutResponse(state: PlanState, publish: PublishStep): void {
   const response = responsesAmong(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
-  state.verdict.ask(
-    handlerQuestionId(state, 'send'),
-    `${describe(response.node)} no longer runs when the send of ${describe(publish.call)} fails. May the write before it stand?`,
-    [
-      {
-        value: 'go-on',
-        text: `The message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. ${state.kind === 'subscriber' ? 'The error is logged, and the delivery counts as processed.' : 'If the catch throws the error on, the caller still gets it.'}`,
-      },
-    ],
-  );
+  state.verdict.decide({
+    id: handlerQuestionId(state, 'send'),
+    ...compensationQuestion({
+      response: describe(response.node),
+      publish: describe(publish.call),
+      isSubscriber: state.kind === 'subscriber',
+    }),
+  });
 }
 
 /** In `const isSent = await publish().then(() => true, () => false)`, the code learns whether the send has failed. */
@@ -141,13 +126,7 @@ function askAboutOutcome(state: PlanState, step: PublishStep): void {
   };
   const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(tellsOutcome);
   if (reader === undefined) return;
-  const text =
-    'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until the relay sends it.';
-  state.verdict.ask(
-    handlerQuestionId(state, 'send'),
-    `${describe(reader.node)} no longer tells when the send fails. May the handler go on as if it had succeeded?`,
-    [{ value: 'go-on', text }],
-  );
+  state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...outcomeQuestion(describe(reader.node)) });
 }
 
 /** The type of an error can decide about a status code, or about a job's retry. */

@@ -11,6 +11,7 @@ import { findPools, isRepeated } from '../trace/pools.js';
 import { findInSources, isInSources, isLoaded, oncePerService, sourcesOf, sourcesWith } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
+import { clientSetupQuestion, kyselyObjectQuestion, requestContextQuestion } from '../../engine/questions/databases.js';
 
 /** A way to set up an ORM's client with which its queries cannot join a scope. */
 interface Setup {
@@ -83,11 +84,15 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
       `${describe(used)} ${setup.fault}. ${setup.advice}`,
     );
   else if (!isComplete)
-    verdict.ask(
-      questionId(setup.kind, code.context.service.name, namesOf(queries).join('+').replaceAll('this.', '')),
-      `${describe(first)} ${setup.fault}. Do the queries on ${listOf(queries)} use another client?`,
-      [{ value: 'yes', text: `They run in the scope's transaction. If one does use that client, ${setup.worst}.` }],
-    );
+    verdict.decide({
+      id: questionId(setup.kind, code.context.service.name, namesOf(queries).join('+').replaceAll('this.', '')),
+      ...clientSetupQuestion({
+        place: describe(first),
+        fault: setup.fault,
+        queries: listOf(queries),
+        worst: setup.worst,
+      }),
+    });
 }
 
 /** Whether a node is part of what a constructor returns, so that every object of the class has it. */
@@ -210,16 +215,10 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
       `${describe(first)} makes a second Kysely object, whose queries would run outside the transaction. Call it in each query instead, as in 'db.withSchema(name).insertInto(…)'.`,
     );
   else if (!isOneObject && !origins.every(({ isComplete }) => isComplete))
-    verdict.ask(
-      handlerQuestionId(state, 'kysely-object'),
-      `${describe(places[0] ?? span.fn)} makes a second Kysely object. Do the queries on ${listOf(queries)} all start from one and the same object?`,
-      [
-        {
-          value: 'yes',
-          text: 'They run in one transaction. A query on another object would commit by itself, and could wait for ever for a connection or a lock.',
-        },
-      ],
-    );
+    verdict.decide({
+      id: handlerQuestionId(state, 'kysely-object'),
+      ...kyselyObjectQuestion(describe(places[0] ?? span.fn), listOf(queries)),
+    });
 }
 
 /** Whether a node runs for each call of a function, and not once for a module or an instance. */
@@ -247,14 +246,8 @@ function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): vo
       'database-unsupported',
       `'${allowing.file}' allows MikroORM's global entity manager, so other requests would run in this one's transaction. Give each request a RequestContext, or use 'em.fork()'.`,
     );
-  verdict.ask(
-    handlerQuestionId(state, 'request-context'),
-    `'${allowing.file}' allows MikroORM's global entity manager. Do the queries on ${listOf(shared)} always run in a RequestContext or on a fork, also in jobs and subscribers?`,
-    [
-      {
-        value: 'yes',
-        text: `They run in the transaction. A call that reaches the global entity manager ${code.isJoined ? "can flush other requests' changes in it, which a rollback then loses" : 'fails, and writes nothing'}.`,
-      },
-    ],
-  );
+  verdict.decide({
+    id: handlerQuestionId(state, 'request-context'),
+    ...requestContextQuestion({ file: allowing.file, queries: listOf(shared), isJoined: code.isJoined }),
+  });
 }

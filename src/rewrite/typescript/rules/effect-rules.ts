@@ -6,20 +6,12 @@ import { backgroundCalls } from '../trace/background.js';
 import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
-import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
+import { canStopAt } from './inbox-commits.js';
+import { COMMIT_BEFORE_RECORD } from '../../engine/questions/subscribers.js';
 import { checkExpectations, checkPolling, findPublishBefore } from './after-publish.js';
 import { findDefaultPlace, seesOtherValues } from './default-places.js';
 import { defer, findLaterWrite, isDeferrable, modeOf, readsChangingVariable, sharesState } from './deferral.js';
-import {
-  AFTER,
-  afterChoice,
-  afterWriteChoice,
-  COMMIT_BEFORE,
-  describeEffect,
-  insideChoice,
-  PLACES,
-  recommend,
-} from './external-choices.js';
+import { afterChoice, afterWriteChoice, describeEffect, insideChoice, PLACES, recommend } from './external-choices.js';
 import { checkEvictions } from './evictions.js';
 import { findGuards, type GuardedBlock } from './guarded-calls.js';
 import { callQuestionId, canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from './plan-state.js';
@@ -41,19 +33,18 @@ import {
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
+import {
+  COMMIT_FIRST,
+  AFTER_COMMIT,
+  backgroundText,
+  externalText,
+  loaderQuestion,
+  removalQuestion,
+} from '../../engine/questions/calls.js';
 
 /** A loader runs a whole batch in the context of its first caller. */
 function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
-  state.verdict.ask(
-    handlerQuestionId(state, 'loader', node),
-    `${describe(node)} queries through a loader. Does each request have a loader of its own?`,
-    [
-      {
-        value: 'yes',
-        text: "Its queries run in the transaction. One that requests share would miss this request's writes, or show them to another before they are committed.",
-      },
-    ],
-  );
+  state.verdict.decide({ id: handlerQuestionId(state, 'loader', node), ...loaderQuestion(describe(node)) });
 }
 
 /** Work with queries that nothing waits for would run partly inside the transaction and partly after it. */
@@ -74,11 +65,11 @@ function placeBackgroundWork(
       'write-not-awaited',
       `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,
     );
-  const text = `${AFTER.text} Its arguments are computed then, too, and an error in them is only logged. What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
+  const text = `${AFTER_COMMIT.text} Its arguments are computed then, too, and an error in them is only logged. What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
   const question: Decision = {
-    id: callQuestionId(state, 'background', step.node, [AFTER]),
-    text: `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it.${describeBlock(block)} May it start after the commit?`,
-    choices: [{ ...AFTER, text }],
+    id: callQuestionId(state, 'background', step.node, [AFTER_COMMIT]),
+    text: backgroundText(describe(step.node), describeBlock(block)),
+    choices: [{ ...AFTER_COMMIT, text }],
   };
   const note = `Nothing waits for ${describe(step.node)}, so it starts after the commit. What it writes and publishes is no safer than before.`;
   // A later wait of unknown kind may be for this work, as for an event that it emits.
@@ -193,20 +184,13 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     const [first, ...rest] = [
       ...(canDefer && dependent === undefined ? [afterChoice(step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
-      ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
+      ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST]),
       ...(canDefer && dependent !== undefined ? [afterWriteChoice(step, dependent)] : []),
     ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
       continue;
     }
-    const order =
-      step.role === 'answer'
-        ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
-        : ' The message before it is sent only at the commit.';
-    const what =
-      step.role === 'answer' ? 'answers the caller or the broker' : describeEffect(state, block?.calls ?? [step]);
-    const text = `${describe(step.node)} runs after a write and ${what}.${describeBlock(block)}${published !== undefined ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
     const choices = [first, ...rest] as const;
     const id = callQuestionId(state, 'external', step.node, choices);
     const canMove = ({ calls, statements, frame }: GuardedBlock): boolean =>
@@ -223,7 +207,15 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     const usual = isOpen ? findDefaultPlace(state, step, { canStay, canDeferAlone, guarded: block, canMove }) : null;
     const question = {
       id,
-      text,
+      text: externalText({
+        call: describe(step.node),
+        isAnswer: step.role === 'answer',
+        effect: describeEffect(state, block?.calls ?? [step]),
+        block: describeBlock(block),
+        followsPublish: published !== undefined,
+        hasAlternatives: rest.length > 0,
+        place: PLACES[first.value] ?? '',
+      }),
       choices,
       ...recommend(state, block?.calls ?? [step], choices, dependent !== undefined),
     };
@@ -293,16 +285,10 @@ function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean)
       'publisher-does-more',
       `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
     );
-  verdict.ask(
-    handlerQuestionId(state, 'removal', step.node),
-    `${describe(step.node)} removes a job that an earlier call may have left for the relay. May that job be added after its removal?`,
-    [
-      {
-        value: 'yes',
-        text: `A job that the relay has not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.${isReplacement(state, step) ? ' If its replacement has the same id, the queue keeps the old job and drops the new one. A rollback does not bring a removed job back.' : ''}`,
-      },
-    ],
-  );
+  verdict.decide({
+    id: handlerQuestionId(state, 'removal', step.node),
+    ...removalQuestion({ call: describe(step.node), isReplacement: isReplacement(state, step) }),
+  });
 }
 
 function misfitMessage({ node, role }: ExternalStep): string {

@@ -10,6 +10,7 @@ import { seesOtherValues } from './default-places.js';
 import { readsChangingVariable } from './deferral.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { assignmentsOf, outlineOf } from '../../../editing/outline.js';
+import { cacheEntryQuestion, evictionQuestion } from '../../engine/questions/calls.js';
 
 const actionsBelow = outlineOf(
   (node) => ts.isCallExpression(node) || ts.isDeleteExpression(node) || isAssignment(node),
@@ -23,13 +24,7 @@ export function checkEvictions(state: PlanState): void {
     if (fillers.length === 0 && !looksLikeCache(eviction)) continue;
     const question: Decision = {
       id: handlerQuestionId(state, 'cache', eviction),
-      text: `${describe(eviction)} drops an entry from memory after a write. May it do so before the commit?`,
-      choices: [
-        {
-          value: 'before-commit',
-          text: 'A request that comes between the two reads the old row. If it puts that back, the entry stays stale until it is dropped again.',
-        },
-      ],
+      ...evictionQuestion(describe(eviction)),
     };
     const isReadInSpan = state.steps.flatMap(levelsOf).some(({ frame }) => fillers.includes(frame.fn));
     const statement = fillers.length === 0 || isReadInSpan ? null : findMovable(state, eviction, calls);
@@ -121,11 +116,5 @@ function checkRemembered(state: PlanState): void {
       ),
     );
   if (entry === undefined) return;
-  const text =
-    'Other requests find the entry before they can see its row. After a rollback the entry stays, so a retry skips the write and goes on with a row that does not exist.';
-  state.verdict.ask(
-    handlerQuestionId(state, 'cache'),
-    `${describe(entry)} remembers a write in memory. May it do so before the commit?`,
-    [{ value: 'before-commit', text }],
-  );
+  state.verdict.decide({ id: handlerQuestionId(state, 'cache'), ...cacheEntryQuestion(describe(entry)) });
 }

@@ -8,20 +8,7 @@ import { describe, type ExternalStep, type Step } from '../trace/trace.js';
 
 import { mainEffectOf, type Effect } from '../trace/outside-effects.js';
 import type { Question } from '../../../core/outcome.js';
-
-export const AFTER = {
-  value: 'after',
-  text: 'It runs after the commit, in order with the legacy sends. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
-};
-const INSIDE = {
-  value: 'inside',
-  text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call and its effect, or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible.',
-};
-
-export const COMMIT_BEFORE = {
-  value: 'commit-before',
-  text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
-};
+import { AFTER_COMMIT, INSIDE } from '../../engine/questions/calls.js';
 
 export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
   const last = code.isJoined
@@ -44,17 +31,17 @@ export function afterChoice({ node, frame }: ExternalStep): Choice {
     ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
   );
   return shared === undefined
-    ? AFTER
+    ? AFTER_COMMIT
     : {
-        ...AFTER,
-        text: `${AFTER.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
+        ...AFTER_COMMIT,
+        text: `${AFTER_COMMIT.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
       };
 }
 
 /** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
 export function afterWriteChoice(call: ExternalStep, { node }: Step): Choice {
   return {
-    ...AFTER,
+    ...AFTER_COMMIT,
     text: `${afterChoice(call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
   };
 }

@@ -21,18 +21,10 @@ import { isRejection, useOf } from '../trace/uses.js';
 import { canCommitSoFar, followsWrite, handlerQuestionId, publishesAfter, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
 import { indexOf } from '../trace/step-index.js';
+import { KEEP, ROLL_BACK, throwText } from '../../engine/questions/errors.js';
 
 /** Names of functions that only convert a value. An error there is a fault, not a decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
-
-const ROLL_BACK: Choice = {
-  value: 'roll-back',
-  text: 'A throw after the write undoes the write, and no message is sent. A write that is meant to outlast the error, such as a failed status or a count of attempts, is lost.',
-};
-const KEEP: Choice = {
-  value: 'keep',
-  text: 'After an error the scope commits what was written and published so far, and throws it on. As today, an error between a write and its publish leaves that write without its event. Only if the transaction itself has failed, as after a lost connection, a deadlock or an error of the MongoDB server, is everything rolled back.',
-};
 
 export function keepChoice({ kind }: PlanState): Choice {
   const again =
@@ -75,8 +67,11 @@ export function checkThrows(state: PlanState): boolean {
     record === undefined
       ? 'May it roll that write back?'
       : `A rollback would also undo ${describe(record.node)}. May the write stay without its event?`;
-  const text = `${describe(throwing.node)} can run after a write, which stays committed today. ${question}`;
-  const decision = { id: handlerQuestionId(state, 'throw'), text, choices: [first, ...rest] } as const;
+  const decision = {
+    id: handlerQuestionId(state, 'throw'),
+    text: throwText(describe(throwing.node), question),
+    choices: [first, ...rest],
+  } as const;
   if (!canKeep) return verdict.decide(decision) === 'keep';
   const again = state.kind === 'subscriber' ? ' A redelivery repeats it.' : '';
   const stricter = record === undefined ? " 'roll-back' is the stricter choice." : '';

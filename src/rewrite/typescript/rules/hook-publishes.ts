@@ -11,16 +11,12 @@ import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { modeOf } from './deferral.js';
 import type { PlanState } from './plan-state.js';
+import { PUBLISH_AFTER_COMMIT, hookPublishText } from '../../engine/questions/calls.js';
 
 /** What a hook is told about its write, and the ORM resets afterwards. */
 const CHANGE_TRACKING =
   /\b(?:changed|previous|_previousDataValues|isNewRecord|isModified|modifiedPaths|isNew|changeSet|databaseEntity)\b/;
 const HANDLES = /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
-
-const AFTER = {
-  value: 'after',
-  text: "In a scope it runs after the commit, and not after a rollback. It sees the row's object as it is by then, and its failure undoes nothing. Its message is not stored, so a crash can lose it, as it can today.",
-};
 
 /** Defers the publishing calls of a hook. Returns false, without an edit, if one of them cannot wait. */
 export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: readonly ts.Node[]): boolean {
@@ -40,9 +36,9 @@ export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: 
     );
     const text = `${describe(call)} publishes from a hook that the writes may run.`;
     verdict.assume(
-      { id, text: `${text} May it wait for their commit?`, choices: [AFTER] },
+      { id, text: hookPublishText(text), choices: [PUBLISH_AFTER_COMMIT] },
       'after',
-      `${text} ${AFTER.text}`,
+      `${text} ${PUBLISH_AFTER_COMMIT.text}`,
     );
     const frame = { parent: null, site: null, kind: 'root', fn: hook } as const;
     edits.defer(call, modeOf(flowOf({ frame, node: call }, true)));

@@ -18,6 +18,7 @@ import { modeOf } from './deferral.js';
 import { canWait, deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
 import { oncePerView, type Code } from '../trace/code.js';
+import { hookQuestion } from '../../engine/questions/calls.js';
 
 /** Returns the entity hooks that the writes of a span may run. */
 export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
@@ -111,13 +112,7 @@ function askAboutHook({ code, verdict }: PlanState, node: ts.Node, what: string)
 function toHookQuestion(code: Code, node: ts.Node, what: string): Decision {
   return {
     id: questionId('hook', code.context.service.name, fileOf(node), /[\w$.]*/.exec(node.getText())?.[0] ?? ''),
-    text: `${describe(node)} ${what}. May it run before the commit?`,
-    choices: [
-      {
-        value: 'before-commit',
-        text: 'Whoever it tells does not find the write yet, a cache that it clears can be filled with the old row, and a rollback does not undo it.',
-      },
-    ],
+    ...hookQuestion(describe(node), what),
   };
 }
 

@@ -1,16 +1,10 @@
 /** Where a subscriber may commit in the middle of its work. */
-import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignedNames, declaredNames, referencedNames } from '../../../editing/scope.js';
 import { alwaysFails, hasExit } from '../trace/uses.js';
 import { isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
-
-export const COMMIT_BEFORE_IN_INBOX: Choice = {
-  value: 'commit-before',
-  text: 'What was written before the call is committed first, as it is today. The inbox record commits with what follows the last such call. A redelivery after a crash or a failure repeats all of the work, and a copy of the message that arrives meanwhile can repeat what comes before that call, even after the rest is done. Only one of the two does the rest, with what its own first part has found.',
-};
 
 /**
  * A delivery that a copy has overtaken ends with an error at its commit. No `catch` may answer that outside the database, as by a

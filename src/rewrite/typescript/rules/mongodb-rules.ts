@@ -11,6 +11,7 @@ import { findInSources, isInSources, oncePerService, sourcesWith } from '../trac
 import { describe, isWrite, rangeOf, sharesLoop, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 import { composesReplicaSet } from '../../../workspace/compose.js';
+import { collectionQuestion, conflictQuestion, replicaSetQuestion } from '../../engine/questions/databases.js';
 
 const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a replica set.';
 
@@ -23,8 +24,7 @@ export function checkMongodb(state: PlanState): void {
     verdict.require(
       {
         id: questionId('replica-set', name),
-        text: `Is the MongoDB of '${name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`,
-        choices: [{ value: 'yes', text: `${TRANSACTION} On a standalone server, every call fails.` }],
+        ...replicaSetQuestion(name, TRANSACTION),
       },
       `the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
     );
@@ -41,16 +41,10 @@ export function checkMongodb(state: PlanState): void {
       !sharesLoop(update, update)) ||
       isRepeatable(state));
   if (update !== undefined && !isRepeated)
-    verdict.ask(
-      handlerQuestionId(state, 'conflict'),
-      `${describe(update.node)} waits today for another writer of the same document. In a transaction it fails at once with a write conflict, and nothing retries it. May it fail?`,
-      [
-        {
-          value: 'fail',
-          text: `Of the calls that change one document at the same time, such as a counter, all but one can fail and roll back. ${state.kind === 'subscriber' ? 'Their messages are lost unless the broker delivers them again.' : 'Their callers get the error.'}`,
-        },
-      ],
-    );
+    verdict.decide({
+      id: handlerQuestionId(state, 'conflict'),
+      ...conflictQuestion({ write: describe(update.node), isSubscriber: state.kind === 'subscriber' }),
+    });
 }
 
 /** Whether a write of the span can meet another writer of its document. */
@@ -95,16 +89,10 @@ function checkCollection(state: PlanState, write: QueryStep): void {
       `${describe(write.node)} writes to a collection with ${describe(found.option)}, which MongoDB does not allow in a transaction. Move that write out of the function.`,
     );
   else if (names.length === 0 || special.some((each) => each.names.length === 0))
-    verdict.ask(
-      handlerQuestionId(state, 'collection', write.node),
-      `MongoDB allows no write in a transaction to the collection with ${describe(first.option)}. Does ${describe(write.node)} write to an ordinary collection?`,
-      [
-        {
-          value: 'yes',
-          text: 'It runs in the transaction. If its collection is capped or a time series, every call fails.',
-        },
-      ],
-    );
+    verdict.decide({
+      id: handlerQuestionId(state, 'collection', write.node),
+      ...collectionQuestion(describe(first.option), describe(write.node)),
+    });
 }
 
 /** A collection is named after its model, in lower case and in the plural. */

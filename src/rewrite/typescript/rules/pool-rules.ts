@@ -17,6 +17,7 @@ import { findUnjoinedRouter } from '../../../workspace/joins.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { findUnqualifiedTables } from '../../../workspace/tenants.js';
 import { filesIn } from '../../../workspace/workspace.js';
+import { sharedLibraryQuestion } from '../../engine/questions/databases.js';
 
 /** Whether the source shows that all these queries use the joined pool. */
 export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
@@ -111,16 +112,10 @@ export function checkRunners({ code, verdict }: PlanState): void {
   )
     verdict.notes.add(`${names} run this code. ${needs}`);
   else
-    verdict.ask(
-      questionId('database', service.name, 'applications'),
-      `${names} import '${service.name}'. Do all that run this code use one database?`,
-      [
-        {
-          value: 'yes',
-          text: `${needs} Without the tables every call fails, and without the relay no stored event is sent.`,
-        },
-      ],
-    );
+    verdict.decide({
+      id: questionId('database', service.name, 'applications'),
+      ...sharedLibraryQuestion({ applications: names, library: service.name, needs }),
+    });
 }
 
 export function checkTenants({ code, verdict }: PlanState): void {

@@ -1,5 +1,4 @@
 import { transactionsOf, type Write } from '../../../core/finding.js';
-import type { Choice } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
@@ -35,6 +34,14 @@ import {
 import { hasExit, useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 import { isAwaitedFromField, isUnaffectedRead, WAIT } from './unawaited-work.js';
+import {
+  FAIL,
+  KEEP_WITHOUT_EVENT,
+  failureQuestion,
+  failureText,
+  tableLockQuestion,
+  unawaitedText,
+} from '../../engine/questions/errors.js';
 
 /** Puts every query of the span into the transaction. Returns whether the scope needs savepoints. */
 export function enlistQueries(state: PlanState): boolean {
@@ -73,16 +80,7 @@ export function enlistQueries(state: PlanState): boolean {
     );
   const unguarded = caught.find(({ orm }) => database === 'mongodb' || orm.lacksSavepointsOn === database);
   if (unguarded === undefined) return caught.length > 0;
-  verdict.ask(
-    handlerQuestionId(state, 'failure'),
-    `The error of ${describe(unguarded.node)} is caught, and there are no savepoints to go on from. May an error of the server, such as a duplicate key, fail the whole function?`,
-    [
-      {
-        value: 'roll-back',
-        text: 'All writes are rolled back, and the function throws the error although it was caught. If no caller handles that, it can end the process; a message can come back for ever.',
-      },
-    ],
-  );
+  verdict.decide({ id: handlerQuestionId(state, 'failure'), ...failureQuestion(describe(unguarded.node)) });
   return false;
 }
 
@@ -97,25 +95,8 @@ function checkCommit(state: PlanState): void {
 }
 
 function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
-  const hold = {
-    value: 'hold',
-    text: 'Whoever needs that lock waits until the scope has committed. If one of them holds a row that this work needs later, the two deadlock and one fails.',
-  };
-  state.verdict.ask(
-    handlerQuestionId(state, 'table-lock', node),
-    `${describe(node)} locks a table or view until its own transaction ends. May the lock last until the last publish?`,
-    [hold],
-  );
+  state.verdict.decide({ id: handlerQuestionId(state, 'table-lock', node), ...tableLockQuestion(describe(node)) });
 }
-
-const FAIL: Choice = {
-  value: 'roll-back',
-  text: 'The earlier write is rolled back, and the handler throws the error although it was caught. If no caller handles that, it can end the process.',
-};
-const KEEP: Choice = {
-  value: 'keep',
-  text: 'The error stays caught, and the earlier write commits without its event, as it does today.',
-};
 
 /** Asks about queries whose caught error skips a publish. Savepoints are for all queries or none, so beside other caught errors none can roll back. */
 function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoints: boolean): boolean {
@@ -123,7 +104,7 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
   const { verdict, kind, code } = state;
   const { database } = code.context.service;
   const canKeep = kind !== 'caller' && database !== 'mongodb' && query.orm.lacksSavepointsOn !== database;
-  const [first, ...rest] = [...(hasSavepoints ? [] : [FAIL]), ...(canKeep ? [KEEP] : [])];
+  const [first, ...rest] = [...(hasSavepoints ? [] : [FAIL]), ...(canKeep ? [KEEP_WITHOUT_EVENT] : [])];
   if (first === undefined) {
     verdict.refuse(
       'catch-in-span',
@@ -131,9 +112,11 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
     );
     return false;
   }
-  const question = first === FAIL ? 'May that failure fail the whole handler?' : 'May that stay so?';
-  const text = `If ${describe(query.node)} fails today, the error is caught, the earlier write stays and its event is lost. ${question}`;
-  const decision = { id: handlerQuestionId(state, 'failure'), text, choices: [first, ...rest] } as const;
+  const decision = {
+    id: handlerQuestionId(state, 'failure'),
+    text: failureText({ call: describe(query.node), canFail: first === FAIL }),
+    choices: [first, ...rest],
+  } as const;
   const note = `If ${describe(query.node)} fails, the error stays caught, and the earlier write commits without its event, as today.${first === FAIL ? " 'roll-back' is the stricter choice." : ''}`;
   return (canKeep ? verdict.assume(decision, 'keep', note) : verdict.decide(decision)) === 'keep';
 }
@@ -187,7 +170,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   for (const { node, callback } of detached) {
     verdict.ask(
       callQuestionId(state, 'unawaited', node, [WAIT]),
-      `${describe(node)} uses the database and is not awaited${useOf(node).kind === 'discarded' ? '' : ' where it stands'}. May the handler wait for it?`,
+      unawaitedText({ call: describe(node), isDiscarded: useOf(node).kind === 'discarded' }),
       [WAIT],
     );
     edits.wrap(callback ?? node, 'waitFor');

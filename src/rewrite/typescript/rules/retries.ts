@@ -3,6 +3,7 @@ import { findIn } from '../../../editing/ast.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { describe, isWrite, levelsOf } from '../trace/trace.js';
 import { isLogging } from '../trace/external-calls.js';
+import { retryQuestion } from '../../engine/questions/subscribers.js';
 
 /** What brokers and job queues call the count of a message's deliveries. */
 const DELIVERY_COUNT =
@@ -14,16 +15,7 @@ export function checkRetries(state: PlanState): void {
   const functions = new Set(writes.flatMap(levelsOf).map(({ frame }) => frame.fn));
   const [count] = [...functions].flatMap((fn) => findIn(fn, isCountInWork) ?? []);
   if (count === undefined) return;
-  state.verdict.ask(
-    handlerQuestionId(state, 'retry'),
-    `${describe(count.parent)} tells a retry from the first attempt. Does a retry make every write that the first attempt makes?`,
-    [
-      {
-        value: 'yes',
-        text: 'An attempt that fails leaves none of its writes. A write that only the first attempt makes is then lost.',
-      },
-    ],
-  );
+  state.verdict.decide({ id: handlerQuestionId(state, 'retry'), ...retryQuestion(describe(count.parent)) });
 }
 
 function isCountInWork(node: ts.Node): boolean {

@@ -29,6 +29,7 @@ import {
 } from './pool-rules.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
 import { hasTableCode } from '../../../templates/table-code.js';
+import { poolQuestion } from '../../engine/questions/databases.js';
 
 /** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
 export function checkService(given: PlanState): void {
@@ -135,13 +136,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     return;
   const question: Decision = {
     id: questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
-    text: `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use ${code.isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
-    choices: [
-      {
-        value: 'yes',
-        text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, no relay ever sends the event. A query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
-      },
-    ],
+    ...poolQuestion({ pools: [...new Set(pools)].join(', '), queries: listOf(queries), isJoined: code.isJoined }),
   };
   // The scope of a joined pool leaves other pools alone, and sends its messages itself if it has seen no write.
   if (

@@ -13,7 +13,7 @@ import {
   toTimeQuestion,
   toVisibilityQuestion,
   type HazardQuestion,
-} from '../../engine/shared-transaction.js';
+} from '../../engine/questions/concurrency.js';
 import { isOrderedByTime } from '../../engine/time-order.js';
 import { methodOf } from '../trace/external-calls.js';
 import { isOnNewRow } from '../trace/new-rows.js';

@@ -4,6 +4,7 @@ import { describe, isQuery, isWrite, sharesLoop, type Step } from '../trace/trac
 import { findFailureRecord, keepChoice } from './failure-rules.js';
 import { canCommitSoFar, handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
+import { ROLL_BACK_DELIVERY, swallowedText } from '../../engine/questions/subscribers.js';
 
 /**
  * A subscriber that catches an error and goes on is not given its message again, so nothing repeats what was rolled back.
@@ -28,14 +29,8 @@ export function checkSwallowedWork(state: PlanState): boolean {
   if (later === undefined) return false;
   const answer = verdict.ask(
     handlerQuestionId(state, 'swallowed'),
-    `If ${describe(later.node)} fails today, the writes before it stay, and ${describe(clause)} goes on as if the message were done. May that failure undo them?`,
-    [
-      {
-        value: 'roll-back',
-        text: "All writes are rolled back, and the message does not come again. A 'catch' that throws, or rejects the message, would have it repeated.",
-      },
-      ...(canKeep ? [keepChoice(state)] : []),
-    ],
+    swallowedText(describe(later.node), describe(clause)),
+    [ROLL_BACK_DELIVERY, ...(canKeep ? [keepChoice(state)] : [])],
   );
   return answer === 'keep';
 }

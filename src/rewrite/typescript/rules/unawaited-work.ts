@@ -25,11 +25,9 @@ import { seesOtherValues } from './default-places.js';
 import { callQuestionId, type PlanState } from './plan-state.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
+import { waitChoice } from '../../engine/questions/calls.js';
 
-export const WAIT = {
-  value: 'wait',
-  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws.',
-};
+export const WAIT = waitChoice;
 
 /** Returns the calls of background work that would get other arguments after the commit. The scope has to wait for them. */
 export function findUndeferrable(steps: readonly Step[]): readonly ts.Node[] {

@@ -8,6 +8,7 @@ import { sourcesWith } from './sources.js';
 import { describe, type QueryStep } from './trace.js';
 import { useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
+import { modelQuestion } from '../../engine/questions/databases.js';
 
 const MAKES_SQL = /\bpostgres(?:['"]\))?\(/;
 const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
@@ -63,20 +64,10 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
 
 export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: QueryStep): void {
   if (isRow(code, root)) return;
-  verdict.ask(
-    idOf(code, root),
-    `The type of '${baseOf(root)}' is not known. Is ${describe(node)} a query of ${orm.id}?`,
-    [
-      {
-        value: 'yes',
-        text: `Queries on '${baseOf(root)}' run in the transaction. If they are not queries, they stay outside it without a question.`,
-      },
-      {
-        value: 'no',
-        text: `Calls on '${baseOf(root)}' count as calls that may leave the process. If they do write, that write does not commit with the event.`,
-      },
-    ],
-  );
+  verdict.decide({
+    id: idOf(code, root),
+    ...modelQuestion({ object: baseOf(root), call: describe(node), orm: orm.id }),
+  });
 }
 
 function isPath(root: ts.Expression): boolean {

@@ -39,6 +39,7 @@ import { isLoaderCall } from './loaders.js';
 import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
 import { checkActionCount } from './limits.js';
 import { isRuledOut } from './dead-branches.js';
+import { callbackQuestion } from '../../engine/questions/calls.js';
 
 /** A trace that cannot be refused follows no more calls than this. */
 const MAX_UNBOUNDED_CALLS = 50_000;
@@ -510,16 +511,10 @@ export class Tracer {
   }
 
   private askAboutCallback(node: ts.CallExpression): void {
-    this.verdict.ask(
-      questionId('callback', fileOf(node), node.expression.getText()),
-      `${describe(node)} runs a callback that queries or publishes. Does it only call that and wait for it, without a lock, a transaction, or a queue that other requests share?`,
-      [
-        {
-          value: 'yes',
-          text: "The callback runs in the transaction. A lock would be released before the commit, and a shared queue could run one request's queries in the transaction of another.",
-        },
-      ],
-    );
+    this.verdict.decide({
+      id: questionId('callback', fileOf(node), node.expression.getText()),
+      ...callbackQuestion(describe(node)),
+    });
   }
 
   /** The analysis follows calls that this walk does not, such as through `apply`. What it saw there must not be missed. */

@@ -1,4 +1,4 @@
-import type { Choice, CodemodResult } from '../../../../core/outcome.js';
+import type { CodemodResult } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
 import type { FunctionNode } from '../../../../editing/ast.js';
 import { EditSet } from '../../../../editing/edits.js';
@@ -7,19 +7,7 @@ import type { Code } from '../../trace/code.js';
 import { handlerQuestionId } from '../../rules/plan-state.js';
 import { fileOf } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
-
-const RECORD_AFTER: Choice = {
-  value: 'record-after',
-  text: 'The record commits after the work, and a transaction is open meanwhile. A duplicate is skipped, but a crash between the two repeats the effect. Work that only ends after the subscriber has returned is lost if it fails.',
-};
-const RECORD_BEFORE: Choice = {
-  value: 'record-before',
-  text: 'The record commits before the work. The effect is never repeated, but a crash or an error in the work loses it.',
-};
-const IDEMPOTENT: Choice = {
-  value: 'idempotent',
-  text: "A second delivery does no harm. The subscriber only gets a comment; '--idempotent <reason>' says why. It gets every event twice from the cut-over until outbox-only, and repeats its effect each time.",
-};
+import { IDEMPOTENT, RECORD_AFTER, RECORD_BEFORE, effectText } from '../../../engine/questions/subscribers.js';
 
 /**
  * Asks what to do about a subscriber whose effect is not in the database, so that no record can commit with it.
@@ -29,7 +17,10 @@ export function askAboutEffect(state: ScopeState, obstacle: string | null): stri
   const { subject, verdict } = state;
   return verdict.ask(
     handlerQuestionId(state, 'effect'),
-    `'${subject.name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?${obstacle === null ? '' : ` A record before or after the effect is not possible: ${obstacle}`}`,
+    effectText(
+      subject.name,
+      obstacle === null ? '' : ` A record before or after the effect is not possible: ${obstacle}`,
+    ),
     obstacle === null ? [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT] : [IDEMPOTENT],
   );
 }

@@ -5,6 +5,7 @@ import { indentAt } from '../../../../editing/style.js';
 import { handlerQuestionId } from '../../rules/plan-state.js';
 import { describe, fileOf } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
+import { otherDatabaseQuestion } from '../../../engine/questions/subscribers.js';
 
 const RULE = 'write-outside-inbox';
 const COMMENT = `outboxify-ignore ${RULE}: it goes to another database, and a crash can repeat it`;
@@ -17,16 +18,10 @@ export function markOtherWrites(state: ScopeState, writes: readonly ts.Node[], i
     const { text, style } = edits.set.open(file);
     if (!edits.isNew(write, RULE) || hasIgnoreComment(text, lineOf(write), RULE)) continue;
     if (!isAgreed)
-      verdict.ask(
-        handlerQuestionId(state, 'other-database', write),
-        `${describe(write)} writes to another database, so it cannot commit with the inbox record. May it stay outside the transaction?`,
-        [
-          {
-            value: 'yes',
-            text: 'A duplicate skips it. After a crash or an error before the commit it stays, although the rest is rolled back, and the redelivery does it a second time.',
-          },
-        ],
-      );
+      verdict.decide({
+        id: handlerQuestionId(state, 'other-database', write),
+        ...otherDatabaseQuestion(describe(write)),
+      });
     const start = statementOf(write)?.statement.getStart() ?? 0;
     const indent = indentAt(text, start);
     const isOnFirstLine = !text.slice(start, write.getStart()).includes('\n');

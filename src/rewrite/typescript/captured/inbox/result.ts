@@ -5,6 +5,7 @@ import { handlerQuestionId, type PlanState } from '../../rules/plan-state.js';
 import { sourcesWith } from '../../trace/sources.js';
 import { describe } from '../../trace/trace.js';
 import { useOf } from '../../trace/uses.js';
+import { resultQuestion } from '../../../engine/questions/subscribers.js';
 
 /** How code gets at the result of a job of Bull or BullMQ. */
 const JOB_RESULT =
@@ -43,13 +44,7 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
         : allowsNone
           ? null
           : `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
-  if (reader !== null)
-    verdict.ask(handlerQuestionId(state, 'result'), `${reader}. May '${name}' return nothing for a duplicate?`, [
-      {
-        value: 'none',
-        text: 'A duplicate resolves to undefined, whatever the declared type says. So does a job that runs again because its worker died after the commit. Code that reads a field of the result then throws, and code that acknowledges by it can bring the message back for ever.',
-      },
-    ]);
+  if (reader !== null) verdict.decide({ id: handlerQuestionId(state, 'result'), ...resultQuestion(reader, name) });
   return allowsNone ? null : promised;
 }
 

@@ -1,0 +1,134 @@
+/** The texts of questions about subscribers and their inboxes. */
+import type { Choice } from '../../../core/outcome.js';
+import type { Wording } from '../verdict.js';
+
+export function phpEffectText(name: string): string {
+  return `'${name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?`;
+}
+
+export function mailQuestion(mail: string): Wording {
+  return {
+    text: `${mail} would be queued after the commit, and a redelivery would skip it. May a crash between the two lose the mail?`,
+    choices: [
+      {
+        value: 'at-most-once',
+        text: 'The mail is never queued twice. A crash or a broker outage just after the commit loses it for good.',
+      },
+    ],
+  };
+}
+
+export function sharedMethodQuestion(method: string): Wording {
+  return {
+    text: `Several classes share ${method}, and with it one name in the inbox. Does each message reach only one of them? If not, give each a method of its own.`,
+    choices: [
+      {
+        value: 'yes',
+        text: 'If a message does reach several of them, only the first does its work. The others skip it without an error.',
+      },
+    ],
+  };
+}
+
+export const PHP_IDEMPOTENT: Choice = {
+  value: 'idempotent',
+  text: "The handler only gets a comment, and runs again for each copy: a mail or a payment in it is repeated. '--idempotent <reason>' says why that does no harm.",
+};
+
+export const PHP_RECORD_AFTER: Choice = {
+  value: 'record-after',
+  text: 'The record commits after the work, and a transaction is open meanwhile. A duplicate is skipped, but after a crash or a failed commit the retry repeats the effect: a second payment, a second mail.',
+};
+
+export function eventIdQuestion(host: string): Wording {
+  return {
+    text: `${host} uses a field 'eventId'. Does that identify the message, and not something that the message is about?`,
+    choices: [
+      {
+        value: 'yes',
+        text: "A message whose 'eventId' has been seen before is skipped. If two different messages can share that value, the second is lost.",
+      },
+    ],
+  };
+}
+
+export function subscriptionsQuestion(name: string, varying: string): Wording {
+  return {
+    text: `'${name}' may be subscribed several times, with a different ${varying}, and all share one name in the inbox. Does each event reach only one of them? If not, give each a function of its own.`,
+    choices: [
+      {
+        value: 'yes',
+        text: 'An event that one subscription has processed is skipped by all the others, whose work for it is lost.',
+      },
+    ],
+  };
+}
+
+export function effectText(name: string, obstacle: string): string {
+  return `'${name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?${obstacle}`;
+}
+
+export const RECORD_AFTER: Choice = {
+  value: 'record-after',
+  text: 'The record commits after the work, and a transaction is open meanwhile. A duplicate is skipped, but a crash between the two repeats the effect. Work that only ends after the subscriber has returned is lost if it fails.',
+};
+
+export const RECORD_BEFORE: Choice = {
+  value: 'record-before',
+  text: 'The record commits before the work. The effect is never repeated, but a crash or an error in the work loses it.',
+};
+
+export const IDEMPOTENT: Choice = {
+  value: 'idempotent',
+  text: "A second delivery does no harm. The subscriber only gets a comment; '--idempotent <reason>' says why. It gets every event twice from the cut-over until outbox-only, and repeats its effect each time.",
+};
+
+export function otherDatabaseQuestion(write: string): Wording {
+  return {
+    text: `${write} writes to another database, so it cannot commit with the inbox record. May it stay outside the transaction?`,
+    choices: [
+      {
+        value: 'yes',
+        text: 'A duplicate skips it. After a crash or an error before the commit it stays, although the rest is rolled back, and the redelivery does it a second time.',
+      },
+    ],
+  };
+}
+
+export function resultQuestion(reader: string, name: string): Wording {
+  return {
+    text: `${reader}. May '${name}' return nothing for a duplicate?`,
+    choices: [
+      {
+        value: 'none',
+        text: 'A duplicate resolves to undefined, whatever the declared type says. So does a job that runs again because its worker died after the commit. Code that reads a field of the result then throws, and code that acknowledges by it can bring the message back for ever.',
+      },
+    ],
+  };
+}
+
+export const COMMIT_BEFORE_RECORD: Choice = {
+  value: 'commit-before',
+  text: 'What was written before the call is committed first, as it is today. The inbox record commits with what follows the last such call. A redelivery after a crash or a failure repeats all of the work, and a copy of the message that arrives meanwhile can repeat what comes before that call, even after the rest is done. Only one of the two does the rest, with what its own first part has found.',
+};
+
+export function retryQuestion(condition: string): Wording {
+  return {
+    text: `${condition} tells a retry from the first attempt. Does a retry make every write that the first attempt makes?`,
+    choices: [
+      {
+        value: 'yes',
+        text: 'An attempt that fails leaves none of its writes. A write that only the first attempt makes is then lost.',
+      },
+    ],
+  };
+}
+
+export function swallowedText(call: string, clause: string): string {
+  return `If ${call} fails today, the writes before it stay, and ${clause} goes on as if the message were done. May that failure undo them?`;
+}
+
+export const ROLL_BACK_DELIVERY: Choice = {
+  value: 'roll-back',
+  text: "All writes are rolled back, and the message does not come again. A 'catch' that throws, or rejects the message, would have it repeated.",
+};
