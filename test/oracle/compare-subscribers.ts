@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { all, type Program } from './grammar.js';
+import { all, isThrowing, type Program } from './grammar.js';
 import type { Answer, Attempt, Consume, Consumption } from './queue.js';
 import type { Told } from './told.js';
 
@@ -116,7 +116,7 @@ export async function compareSubscribers(
   told: Told,
 ): Promise<SubscriberDifference | null> {
   const undisturbed = await subscribers.old([[null]]);
-  const throws = all(program.body).some((each) => each.kind === 'throw' && each.isTaken);
+  const throws = all(program.body).some(isThrowing);
   const background = all(program.body).flatMap((each) => (each.kind === 'background-write' ? each.id : []));
   const faults: Attempt[] = [
     ...undisturbed.tried.flatMap((id) => [{ kind: 'write', id } as const, { kind: 'step', id } as const]),

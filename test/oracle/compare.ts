@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { all, type Program } from './grammar.js';
+import { all, isThrowing, type Program } from './grammar.js';
 import type { Outcome } from './host.js';
 import type { Fault, Message } from './recorder.js';
 import type { Told } from './told.js';
@@ -30,6 +30,7 @@ interface Runs extends Allowances {
   /** Work that is not awaited makes the order, and what a read sees, a matter of timing. */
   readonly hasRace: boolean;
   readonly hasUnawaitedWrite: boolean;
+  readonly catchesOwnThrow: boolean;
   /** The steps in a `catch` or `finally`. */
   readonly responses: readonly string[];
 }
@@ -50,7 +51,13 @@ const rules = {
   'leaked-transaction': ({ rewritten }: Runs) => rewritten.openTransactions > 0,
   'other-result': ({ fault, old, rewritten, hasUnawaitedWrite }: Runs) =>
     fault === null && (old.error !== rewritten.error || (!hasUnawaitedWrite && old.result !== rewritten.result)),
-  'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
+  'other-rows': (runs: Runs) => {
+    const { old, rewritten, told, catchesOwnThrow } = runs;
+    // This answer says that a throw undoes the writes before it, wherever the error is then caught.
+    const mayLack = catchesOwnThrow && told.answered('throw', 'roll-back');
+    const due = old.items.filter((id) => !mayLack || rewritten.items.includes(id));
+    return isCalm(runs) && !isDeepStrictEqual(due, rewritten.items);
+  },
   'other-external-calls': (runs: Runs) =>
     isCalm(runs) && !isDeepStrictEqual([...runs.old.external].sort(), [...runs.rewritten.external].sort()),
   'other-messages': (runs: Runs) => {
@@ -60,6 +67,10 @@ const rules = {
     return isCalm(runs) && (old.sent.length !== rewritten.sent.length || !old.sent.every(isMatched));
   },
   'sent-before-commit': ({ rewritten }: Runs) => rewritten.early.length > 0,
+  'call-before-commit': ({ old, rewritten, told }: Runs) =>
+    !told.answered('external', 'inside') && rewritten.premature.some((id) => !old.premature.includes(id)),
+  'stale-cache': ({ old, rewritten, told }: Runs) =>
+    !told.answered('external', 'inside') && rewritten.staleEntries > old.staleEntries,
   'row-differs-from-message': ({ rewritten: { sent, stored }, old, undisturbed }: Runs) =>
     stored.some((row) =>
       [...sent, ...old.sent, ...undisturbed.sent].some(
@@ -133,6 +144,9 @@ export async function compare(
     (each) =>
       each.kind === 'transaction' && all(each.body).some((inner) => inner.kind === 'try' && inner.ending === 'swallow'),
   );
+  const catchesOwnThrow = statements.some(
+    (each) => each.kind === 'try' && each.ending === 'swallow' && all(each.body).some(isThrowing),
+  );
   const hasSavepoints = allowances.hasSavepoints && !swallowsInTransaction;
   for (const fault of faults) {
     const old = fault === null || fault.kind === 'outbox' ? undisturbed : await handlers.old(fault);
@@ -146,6 +160,7 @@ export async function compare(
       rewritten,
       hasRace,
       hasUnawaitedWrite,
+      catchesOwnThrow,
       responses,
     };
     const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));

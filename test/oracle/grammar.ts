@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { DefaultShape } from './defaults.js';
 
 export type WritePath = 'direct' | 'helper' | 'port' | 'base-class';
 export type PublishPath = 'direct' | 'forwarding' | 'enriching' | 'connecting' | 'swallowing';
@@ -24,6 +25,7 @@ export type Statement =
       readonly isAwaited: boolean;
       readonly isMutated: boolean;
     }
+  | { readonly kind: 'default'; readonly id: string; readonly shape: DefaultShape; readonly isTaken: boolean }
   | { readonly kind: 'read' }
   | { readonly kind: 'return' | 'throw'; readonly isTaken: boolean }
   /** Leaves the round or the loop, for the first line only. */
@@ -53,6 +55,8 @@ export interface Program {
   readonly style?: 'returned-chain' | 'caught-chain' | 'callback';
   /** Seeds the answers to the tool's questions. Without it, each gets its first choice. */
   readonly answerSeed?: number;
+  /** Whether each default is answered with one of the other choices that its note names. */
+  readonly overridesDefaults?: boolean;
   /** Makes the program a subscriber. */
   readonly subscription?: Subscription;
   /** Makes it a handler for many requests at once. See contention.ts. */
@@ -173,6 +177,12 @@ export function generate(seed: number): Program {
   return { seed, bus: isPlain ? 'amqp' : pick('amqp', 'kafka', 'kafka'), isMethod: isPlain || chance(0.5), body };
 }
 
+/** Whether a statement throws when it is reached. */
+export function isThrowing(each: Statement): boolean {
+  if (each.kind === 'default') return each.isTaken && /^(?:throw|caught-error|update-of-no-row)$/.test(each.shape);
+  return each.kind === 'throw' && each.isTaken;
+}
+
 /** Returns the statements of a block at every depth. */
 export function all(block: Block): Statement[] {
   return block.flatMap((each) => [
@@ -189,7 +199,7 @@ export function simplifications(block: Block): Block[] {
     if ('body' in each) replacements.push(each.body, ...simplifications(each.body).map((body) => [{ ...each, body }]));
     if (each.kind === 'try')
       replacements.push(...simplifications(each.response ?? []).map((response) => [{ ...each, response }]));
-    if ('shape' in each && each.shape !== undefined) replacements.push([{ ...each, shape: undefined }]);
+    if ('path' in each && each.shape !== undefined) replacements.push([{ ...each, shape: undefined }]);
     if ('path' in each && each.path !== 'direct') replacements.push([{ ...each, path: 'direct' }]);
     return replacements.map((middle) => [...block.slice(0, at), ...middle, ...block.slice(at + 1)]);
   });

@@ -5,6 +5,8 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
+import type { CapturedRoute } from '../../templates/outbox/delivery.js';
+import { CallPublisher } from '../../templates/outbox/relay/call-publisher.js';
 import { generateClient } from '../drivers/prisma-client.js';
 import { forgetRuntimes } from '../new-process.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
@@ -30,6 +32,8 @@ export interface Outcome {
   /** The ids of the rows that say that their message was sent. */
   readonly noted: readonly string[];
   readonly external: readonly string[];
+  readonly premature: readonly string[];
+  readonly staleEntries: number;
   readonly openTransactions: number;
 }
 
@@ -68,6 +72,10 @@ interface DbModule {
   close(): Promise<unknown>;
 }
 
+class Histogram {
+  startTimer = () => (): number => 0;
+}
+
 const input = { isUrgent: true, isGift: false, lines: ['a', 'b'] };
 const stallMs = 10_000;
 
@@ -94,9 +102,13 @@ export async function createHost(
     process: { env: { DATABASE_URL: database.url }, nextTick: process.nextTick },
   };
 
+  const sendMail = ({ to, text }: Readonly<Record<'to' | 'text', string>>): unknown =>
+    recorder.fetch(to, { body: text });
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
     if (name === 'ioredis') return { Redis: redis.Redis };
+    if (name === 'nodemailer') return { createTransport: () => ({ sendMail }) };
+    if (name === 'prom-client') return { Histogram };
     if (name === 'bullmq') return { Worker: queue.Worker, Queue: recorder.Queue };
     if (name === '@prisma/client') return requirePackage(generateClient(prisma, setting.engine));
     return name.startsWith('@prisma/') ? createRequire(path.join(prisma, 'package.json'))(name) : requirePackage(name);
@@ -165,6 +177,21 @@ export async function createHost(
     return endings;
   };
 
+  /** Has the relay's publisher repeat the call of a wrapper, and returns the one message that it sends. */
+  const repeatCall = async (files: Files, row: Row, own: typeof shared): Promise<Message> => {
+    const type = String(row['message_type']);
+    const routes = Object.keys(files)
+      .filter((file) => file.startsWith('src/outbox/routes/'))
+      .flatMap((file) => Object.values(loadModule(files, file.replace(/\.[jt]s$/, ''), own))) as CapturedRoute[];
+    const route = routes.find((each) => each.type === type);
+    if (route === undefined) throw new Error(`The row of '${type}' has no route.`);
+    const { sent } = recorder.start(null);
+    const message = { payload: JSON.stringify(parse(row['payload'])), delivery: parse(row['delivery']) };
+    await new CallPublisher(() => undefined).publishCaptured(route, message as never);
+    await recorder.settle();
+    return sent.length === 1 ? sent[0] : { id: null, address: `${sent.length} messages`, body: parse(row['payload']) };
+  };
+
   return {
     load(files, program) {
       const own: typeof shared = new Map();
@@ -178,7 +205,8 @@ export async function createHost(
         const ending = await (fault?.kind === 'outbox' ? (database.withoutOutbox?.(call) ?? call()) : call());
         const items = (await database.rows('items')).map(({ id }) => String(id)).filter((id) => id !== taken);
         const rows = await database.rows('outbox');
-        const stored = rows.map((row) => toMessage(row, routes));
+        const stored: Message[] = [];
+        for (const row of rows) stored.push(isCall(row) ? await repeatCall(files, row, own) : toMessage(row, routes));
         const noted = stored.filter((_, at) => rows[at]?.['last_error'] === 'legacy publish: sent').map(({ id }) => id);
         const early = record.unseen.filter((id) => stored.some((each) => each.id === id));
         return {
@@ -191,6 +219,8 @@ export async function createHost(
           noted,
           sent: record.sent,
           external: record.external,
+          premature: record.premature,
+          staleEntries: await redis.takeStale(),
           openTransactions: await database.openTransactions(),
         };
       };
@@ -227,9 +257,11 @@ export async function createHost(
 
 type Routes = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
+const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
+const isCall = (row: Row): boolean => 'bodyAt' in parse(parse(row['delivery'] ?? {})['options'] ?? {});
+
 /** Returns the message that a row stands for, by its `delivery` or else by its route. */
 function toMessage(row: Row, routes: () => Routes): Message {
-  const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
   const delivery = row['delivery'] == null ? null : parse(row['delivery']);
   const route = delivery === null ? routes()[String(row['message_type'])] : undefined;
   const address =

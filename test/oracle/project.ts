@@ -62,6 +62,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     'dataloader',
     'bullmq',
     'ioredis',
+    'nodemailer',
     ...(isJavaScript ? [] : ['typescript']),
   ];
   const size =
@@ -153,6 +154,8 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
   if (planned === null) return { refusal: 'no-finding' };
   const { codemod, result } = planned;
   if (result.kind === 'edits') {
+    const overrides = overridesOf(program, result.followUps).filter(([id]) => !(id in answers));
+    if (overrides.length > 0) return plan(input, program, { ...answers, ...Object.fromEntries(overrides) });
     const changes = toChanges(input.workspace, result.edits, result.newFiles);
     return {
       codemod: codemod ?? '',
@@ -177,6 +180,15 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
       open.map(({ id, choices }) => [id, choices[choiceOf(program, id, choices.length)]?.value ?? '']),
     ),
   });
+}
+
+function overridesOf(program: Program, notes: readonly string[] = []): (readonly [id: string, value: string])[] {
+  if (program.overridesDefaults !== true) return [];
+  return notes
+    .filter((note) => note.startsWith('Default:'))
+    .map((note) => [...note.matchAll(/--answer (\S+)=([\w-]+)/g)].map(([, id, value]) => [id, value] as const))
+    .filter((others) => others.length > 0)
+    .map((others) => others[choiceOf(program, others[0][0], others.length)]);
 }
 
 /** Depends only on the kind of the question, so that a program keeps its answers while it is shrunk. */

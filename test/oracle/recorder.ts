@@ -16,6 +16,8 @@ export interface Message {
 export interface Recording {
   readonly sent: Message[];
   readonly external: string[];
+  /** The external calls about a row that was not committed yet. */
+  readonly premature: string[];
   /** The ids of messages that had no committed row when they were sent. */
   readonly unseen: string[];
   /** The step of each job, by the id that the queue gave it. */
@@ -26,7 +28,8 @@ export interface Recording {
 export interface Recorder {
   readonly clients: Record<string, unknown>;
   readonly Queue: unknown;
-  fetch(url: string): Promise<unknown>;
+  /** A `body` is the id of the row that the call is about. */
+  fetch(url: string, request?: { readonly body?: string }): Promise<unknown>;
   start(fault: Fault | null): Recording;
   /** Changes the fault, and goes on with the same recording. */
   setFault(fault: Fault | null): void;
@@ -36,7 +39,7 @@ export interface Recorder {
 }
 
 export function createRecorder(database: TestDatabase): Recorder {
-  let recording: Recording = { sent: [], external: [], unseen: [], jobs: new Map() };
+  let recording: Recording = { sent: [], external: [], premature: [], unseen: [], jobs: new Map() };
   let fault: Fault | null = null;
   const pending: Promise<unknown>[] = [];
   const track = <T>(work: Promise<T>): Promise<T> => {
@@ -91,15 +94,20 @@ export function createRecorder(database: TestDatabase): Recorder {
         return { id: jobId, name, data };
       }
     },
-    async fetch(url) {
+    async fetch(url, { body } = {}) {
       const id = url.slice(url.lastIndexOf('/') + 1);
       recording.external.push(id);
       failAt('external', id);
+      const { premature } = recording;
+      if (body !== undefined)
+        await track(
+          database.rows('items').then((rows) => rows.some((row) => row['id'] === body) || premature.push(id)),
+        );
       return { ok: true };
     },
     start(next) {
       fault = next;
-      return (recording = { sent: [], external: [], unseen: [], jobs: new Map() });
+      return (recording = { sent: [], external: [], premature: [], unseen: [], jobs: new Map() });
     },
     setFault: (next) => void (fault = next),
     track,

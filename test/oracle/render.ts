@@ -1,3 +1,4 @@
+import { renderDefault } from './defaults.js';
 import { all, type Block, type Program, type Statement } from './grammar.js';
 import type { OrmSyntax, Root } from './orms.js';
 import { renderPublish, renderSync, renderWrite, type Shaped } from './render-shapes.js';
@@ -81,6 +82,12 @@ export function render(program: Program, style: Style): Files {
           : undefined;
     if (special !== undefined) return special;
     switch (each.kind) {
+      case 'default':
+        return (
+          shaped(
+            renderDefault(each.shape, { step: each.id, id, written: place.written ?? "'seed'", condition }, syntax),
+          ) ?? ''
+        );
       case 'payment':
         return `const ${each.id} = await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });\nseen.push(Number(${each.id}.ok));`;
       case 'background-write':
@@ -248,6 +255,9 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   bullmq: ['Queue', 'Worker'],
   'node:async_hooks': ['AsyncLocalStorage'],
   'node:util': ['callbackify'],
+  ioredis: ['Redis'],
+  nodemailer: ['createTransport'],
+  'prom-client': ['Histogram'],
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
   '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],

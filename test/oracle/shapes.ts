@@ -1,3 +1,4 @@
+import { updates } from './defaults.js';
 import {
   all,
   createRandom,
@@ -25,7 +26,7 @@ const publishShapes: readonly PublishShape[] = ['named', 'job', 'logged', 'buffe
 /** Gives a program seeded answers, and one of the shapes that only the tool rewrites. The seed chooses which. */
 export function withShapes(given: Program): Program {
   const { seed, subscription, contentions } = given;
-  const program = { ...given, answerSeed: seed };
+  const program = { ...given, answerSeed: seed, overridesDefaults: seed % 2 === 1 };
   const random = createRandom(seed + 0.5);
   const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T;
   if (contentions !== undefined)
@@ -111,6 +112,7 @@ function reshape(block: Block, kind: 'write' | 'publish', shape: WriteShape | Pu
 /** Names the shapes of a program, so that a campaign can say which of them it has run. */
 export function shapesOf({ body, style, subscription }: Program, syntax: OrmSyntax): string[] {
   const names = all(body).map((each) => {
+    if (each.kind === 'default') return (each.shape !== 'update-of-no-row' || syntax.orm in updates) && each.shape;
     if ('shape' in each) return hasShape(syntax, each.shape) && `${each.shape}-${each.kind}`;
     if (each.kind === 'try') return each.response && 'response';
     return ['payment', 'background-write', 'loop'].includes(each.kind) && each.kind;

@@ -10,6 +10,8 @@ export function toTold(answers: Readonly<Record<string, string>>, notes: readonl
   const answered: Told['answered'] = (kind, choice) =>
     Object.entries(answers).some(([id, value]) => id.startsWith(`${kind}:`) && value === (choice ?? value));
   const keeps =
-    answered('throw', 'keep') || answered('swallowed', 'keep') || notes.some((note) => note.includes("'keep: true'"));
+    answered('throw', 'keep') ||
+    answered('swallowed', 'keep') ||
+    notes.some((note) => /'keep: true'|^Default: .* the earlier write commits without its event/.test(note));
   return { keeps, answered };
 }
