@@ -10,6 +10,7 @@ import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
+import { isDatabaseOpen } from '../init/database.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
@@ -38,7 +39,7 @@ export async function createPreview(
   onProgress?: RewriteInput['onProgress'],
 ): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
-  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
+  const { services, assumed } = expectServices(analysis, { workspace, config });
   const complete: Config = { ...config, services };
   const withNodeCode = await addNodeCode(
     workspace,
@@ -53,7 +54,15 @@ export async function createPreview(
   const flags = new Map<ServiceConfig, string>();
   const flagsOf = (service: ServiceConfig): string => {
     const found =
-      flags.get(service) ?? neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null });
+      flags.get(service) ??
+      neededFlags({
+        workspace,
+        config,
+        service: assumed.get(service) ?? service,
+        role: 'outbox',
+        tool: null,
+        database: null,
+      });
     flags.set(service, found);
     return found;
   };
@@ -86,7 +95,10 @@ export async function createPreview(
       ? `'${classFile(service, 'Outbox.php')}' is missing`
       : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
     const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
-    return { ...planned, reasons: [{ code: 'no-outbox', message }] };
+    return {
+      ...planned,
+      reasons: [{ code: 'no-outbox', message: assumed.has(service) ? `${message} ${ASSUMED}` : message }],
+    };
   };
   return (finding) => {
     const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
@@ -95,6 +107,30 @@ export async function createPreview(
     known.set(key, found);
     return found;
   };
+}
+
+const ASSUMED = "The service's database was not found, so this assumes PostgreSQL: 'outboxify init' asks for it.";
+
+interface Expected {
+  readonly services: readonly ServiceConfig[];
+  /** For each service whose database is only assumed, the service as it was detected. */
+  readonly assumed: ReadonlyMap<ServiceConfig, ServiceConfig>;
+}
+
+/** Returns the services as set-up will leave them. A database that it has yet to ask for counts as PostgreSQL. */
+function expectServices(
+  analysis: Analysis,
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+): Expected {
+  const assumed = new Map<ServiceConfig, ServiceConfig>();
+  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis).map((service) => {
+    if (!isDatabaseOpen(workspace, service)) return service;
+    if ((service.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, service, 'outbox')) return service;
+    const expected: ServiceConfig = { ...service, database: 'postgresql' };
+    assumed.set(expected, service);
+    return expected;
+  });
+  return { services, assumed };
 }
 
 /** Returns the services that the findings run through. No plan needs the generated code of another. */
@@ -135,7 +171,7 @@ export async function createInboxPreview(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
 ): Promise<(subscriber: Subscriber) => RewriteVerdict> {
   const { previewInbox } = await import('../../rewrite/execute.js');
-  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
+  const { services } = expectServices(analysis, { workspace, config });
   const { workspace: withInbox, obstacles } = await addAllCode(workspace, { ...config, services });
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: { ...config, services } }, withInbox);

@@ -61,9 +61,20 @@ function lacksDatabase({ orm, database }: ServiceConfig): boolean {
 
 const mongodbSetting = /\b(?:type\s*:|provider\s*=)\s*['"]mongodb['"]|['"]@mikro-orm\/mongodb['"]/;
 
-function isOnMongodb(workspace: Workspace, { root }: ServiceConfig): boolean {
+const otherSetting =
+  /\b(?:(?:type|dialect|client)\s*:|provider\s*=)\s*['"](?:mssql|sqlserver|oracle(?:db)?|cockroachdb|spanner|sap|db2|snowflake)['"]/;
+
+/** Whether only the owner can name a service's database, and it may well be one that has an outbox. */
+export function isDatabaseOpen(workspace: Workspace, service: ServiceConfig): boolean {
+  return lacksDatabase(service) && !isOnMongodb(workspace, service) && !hasSetting(workspace, service, otherSetting);
+}
+
+function isOnMongodb(workspace: Workspace, service: ServiceConfig): boolean {
+  return hasSetting(workspace, service, mongodbSetting);
+}
+
+function hasSetting(workspace: Workspace, { root }: ServiceConfig, setting: RegExp): boolean {
   return filesIn(workspace, root).some(
-    (file) =>
-      /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && mongodbSetting.test(workspace.read(file) ?? ''),
+    (file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && setting.test(workspace.read(file) ?? ''),
   );
 }
