@@ -9,6 +9,7 @@ import { findConnect, startConnect } from './connect.mjs';
 import { findDataLayers } from './data-layers.mjs';
 import { startEtcd } from './etcd.mjs';
 import { findJest } from './jest.mjs';
+import { findMongoose5 } from './mongoose-5.mjs';
 import { sharedKafka, startKafka, startKafkaCluster } from './kafka.mjs';
 import { findKafkaJavascript } from './kafka-javascript.mjs';
 import { startMongodb } from './mongodb.mjs';
@@ -59,6 +60,7 @@ export async function keep({ attached, onAddress }) {
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
+    'POST /mongoose-5': async () => ({ url: (await once('mongoose-5', findMongoose5)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
     'POST /chromium': async () => ({ url: (await once('chromium', findChromium)).url }),
     'POST /php': async () => ({ url: (await once('php', findPhp)).url }),

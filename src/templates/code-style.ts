@@ -14,6 +14,7 @@ import {
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 import { findRange } from '../workspace/ranges.js';
+import { hasMongoose5 } from './mongoose-5.js';
 import { hasOldTypeorm } from './old-typeorm.js';
 import { whileUnchanged } from '../workspace/while-unchanged.js';
 
@@ -32,6 +33,7 @@ export interface CodeStyle {
   readonly hasNode14Types?: boolean;
   /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
   readonly hasMongoose6?: boolean;
+  readonly hasMongoose5?: boolean;
   /** Whether the compiler has `noImplicitAny` without `strictNullChecks`. */
   readonly widensNulls?: boolean;
   /** What the service keeps its own metrics with. */
@@ -64,6 +66,7 @@ export const codeStyleOf = whileUnchanged(
       quotes: count.double > count.single ? ('double' as const) : ('single' as const),
       ...librariesOf(workspace, prefix),
       ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
+      ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
       ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
       ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
@@ -96,7 +99,7 @@ function oldTypeScriptOf(
     ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
     ...(node !== null && isBefore(node, [18, 0]) ? { hasOldNodeTypes: true } : {}),
     ...(node !== null && isBefore(node, [16, 0]) ? { hasNode14Types: true } : {}),
-    ...(versionOf('mongoose')?.[0] === 6 ? { hasMongoose6: true } : {}),
+    ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongoose6: true } : {}),
   };
 }
 

@@ -135,15 +135,16 @@ export function findOldSettings(workspace: Workspace, service: Pick<ServiceConfi
   return [...oldTarget(workspace, service.root), ...packages].map((message) => ({ code: 'old-compiler', message }));
 }
 
-const oldestDrivers = { mongoose: 6, mongodb: 4 } as const;
+/** A connection of Mongoose hands out its client since 5.10. */
+const oldestDrivers = { mongoose: [5, 10], mongodb: [4, 0] } as const;
 
-/** With version 3 of MongoDB's driver, neither a session nor a collection leads to its client, so no write would join a scope. */
+/** In older versions neither a session nor a collection leads to its client, so no write would join a scope. */
 export const findOldDriver = whileUnchanged(
   (workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] => {
     if (orm !== 'mongoose' && orm !== 'mongodb') return [];
-    const [major = Infinity] = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm) ?? [];
-    if (major >= oldestDrivers[orm]) return [];
-    const message = `The generated code needs ${orm} ${oldestDrivers[orm]} or later, and '${root}' has version ${major}. Raise '${orm}' in package.json and install it.`;
+    const version = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm);
+    if (version === null || !isBefore(version, oldestDrivers[orm])) return [];
+    const message = `The generated code needs ${orm} ${oldestDrivers[orm].join('.')} or later, and '${root}' has version ${version.join('.')}. Raise '${orm}' in package.json and install it.`;
     return [{ code: 'database-unsupported', message }];
   },
 );

@@ -20,6 +20,7 @@ import { tableExports, type TableWishes } from './table-code.js';
 import { sourceOf, splitTemplate } from './split-templates.js';
 import { withTraceContext } from './trace-context.js';
 import { hasScopeFor, variantOf } from './variants.js';
+import { forMongoose5 } from './mongoose-5.js';
 import { forOldTypeorm } from './old-typeorm.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
 
@@ -202,7 +203,8 @@ function fillTables(text: string, tables: TablesConfig): string {
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
   const worded = style.hasOldTypeorm === true ? forOldTypeorm(text) : text;
-  const imports = worded.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
+  const ported = style.hasMongoose5 === true ? forMongoose5(worded) : worded;
+  const imports = ported.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
   const annotated = style.widensNulls === true ? withTypedNulls(imports) : imports;
   const typed = style.hasMongoose6 === true ? importDriverTypes(annotated) : annotated;
   const declared = style.hasOldNodeTypes === true ? importGlobals(typed) : typed;

@@ -97,10 +97,19 @@ describe('an old Mongoose', () => {
     ),
   });
 
-  test('is refused by scan and migration alike before version 6', async () => {
-    const { run } = open(project('^5.13.0'));
+  test('is refused by scan and migration alike before version 5.10', async () => {
+    const { run } = open(project('^5.9.0'));
     expect(codes((await run('scan')).findings[0].rewrite)).toEqual(['database-unsupported']);
     expect(codes(await run('migration outbox --write'))).toEqual(['database-unsupported']);
+  });
+
+  test.each([
+    ['global.Promise', false],
+    ["require('bluebird')", true],
+  ])('in version 5 with %s is refused: %s', async (library, isRefused) => {
+    const setUp = `import mongoose from 'mongoose';\nmongoose.Promise = ${library};\n`;
+    const { run } = open({ ...project('^5.13.0'), 'src/promises.ts': setUp });
+    expect(codes((await run('scan')).findings[0].rewrite).includes('database-unsupported')).toBe(isRefused);
   });
 
   test("gets the driver's types from the driver in version 6", async () => {

@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -12,14 +12,18 @@ import { linkPackages } from '../tools/link.js';
 import { service } from './service.js';
 
 const mongodb = await service('mongodb');
+const mongoose5 = await service('mongoose-5');
 const ago = (days: number): Date => new Date(Date.now() - days * 86_400_000);
 
-describe.skipIf(!mongodb.available)(
-  'a JavaScript service on Mongoose that publishes through a package',
+describe.skipIf(!mongodb.available).each(mongoose5.available ? ['8', '5.13'] : ['8'])(
+  'a JavaScript service on Mongoose %s that publishes through a package',
   { timeout: 400_000 },
-  () => {
+  (version) => {
     const cwd = temporaryProject({
-      'package.json': JSON.stringify({ name: 'orders', dependencies: { '@shop/events': '^1', mongoose: '^8' } }),
+      'package.json': JSON.stringify({
+        name: 'orders',
+        dependencies: { '@shop/events': '^1', mongoose: `^${version}` },
+      }),
       'src/orders.js': `const mongoose = require('mongoose');
 const { publishEvent } = require('@shop/events');
 
@@ -53,12 +57,14 @@ module.exports = { place, Order };
     const rules = async (code: number) =>
       (await run('check --db', code)).problems.filter(({ subject }) => subject !== 'code');
 
-    beforeAll(() => {
+    beforeAll(async () => {
       const url = new URL(mongodb.url);
       url.pathname = `/orders_${randomBytes(4).toString('hex')}`;
       env.DATABASE_URL = url.href;
-      linkPackages(cwd, 'mongodb-6');
+      if (version === '8') linkPackages(cwd, 'mongodb-6');
+      else symlinkSync(mongoose5.url, path.join(cwd, 'node_modules'), 'junction');
       client = new (createRequire(path.join(cwd, 'package.json'))('mongodb').MongoClient)(url.href);
+      await client.connect();
       database = client.db();
     });
     afterAll(async () => {

@@ -48,6 +48,7 @@ export async function service(
     | 'connect'
     | 'etcd'
     | 'stripping-node'
+    | 'mongoose-5'
     | 'jest',
 ): Promise<Service> {
   try {

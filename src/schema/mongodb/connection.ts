@@ -3,7 +3,7 @@ import path from 'node:path';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { redact } from '../connection.js';
 
-/** The part of the driver that is used here; it is the same in versions 5 to 7. */
+/** The part of the driver that is used here; it is the same in versions 3 to 7. */
 export interface Collection {
   aggregate<Answer>(pipeline: readonly object[], options: object): { toArray(): Promise<Answer[]> };
   updateMany(filter: object, update: readonly object[]): Promise<{ readonly modifiedCount: number }>;
@@ -37,7 +37,12 @@ export interface Hello {
 }
 
 interface Driver {
-  readonly MongoClient: new (url: string, options: object) => { db(name?: string): Database; close(): Promise<void> };
+  /** Only version 3 has it. */
+  readonly ReplSet?: unknown;
+  readonly MongoClient: new (
+    url: string,
+    options: object,
+  ) => { connect(): Promise<unknown>; db(name?: string): Database; close(): Promise<void> };
 }
 
 export interface MongodbConnection {
@@ -65,13 +70,16 @@ export async function withMongodb<T>(
   { url, folders, database: name }: MongodbTarget,
   use: (connection: MongodbConnection) => Promise<T>,
 ): Promise<T> {
-  const { MongoClient } = loadDriver(folders);
+  const { MongoClient, ReplSet } = loadDriver(folders);
   // The address of a replica set has several hosts, so it is no URL.
   const hosts = /^[^:]*:\/\/(?:.*@)?([^/?]*)/.exec(url)?.[1] ?? '';
   let client: InstanceType<Driver['MongoClient']> | undefined;
   try {
     const patience = /serverSelectionTimeoutMS=/i.test(url) ? {} : { serverSelectionTimeoutMS: 10_000 };
-    client = new MongoClient(url, { ...patience, readPreference: 'primary', appName: 'outboxify' });
+    const naming =
+      ReplSet === undefined ? { appName: 'outboxify' } : { appname: 'outboxify', useUnifiedTopology: true };
+    client = new MongoClient(url, { ...patience, ...naming, readPreference: 'primary' });
+    await client.connect();
     const database = client.db(name);
     // With these options, a user who may read only some collections can list them.
     const listed = { nameOnly: true, authorizedCollections: true };

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { Transaction } from '../database.mongodb.js';
 import { hasMethod, propertyOf, withOptions } from '../driver-types.js';
 import { processWide } from '../process-wide.js';
@@ -35,10 +36,25 @@ const optionsIndexes: Readonly<Record<string, number>> = {
   findOneAndReplace: 2,
   findOneAndDelete: 1,
 };
-const reads = /^(?:find|findOne|countDocuments|distinct|aggregate)$/;
+/** The same for the methods of version 3 that do not call one of those. Mongoose 5 uses them. */
+const olderIndexes: Readonly<Record<string, number>> = {
+  count: 1,
+  update: 2,
+  remove: 1,
+  removeOne: 1,
+  removeMany: 1,
+  save: 1,
+  findAndModify: 3,
+  _findAndModify: 3,
+  findAndRemove: 2,
+};
+const optionsIndexOf = (name: string): number =>
+  optionsIndexes[name] ?? olderIndexes[name] ?? (name === 'executeBulk' ? 1 : 0);
+const cursorReads = ['toArray', 'next', 'tryNext', 'hasNext'];
+const reads = /^(?:find|findOne|count|countDocuments|distinct|aggregate)$/;
 
-/** A transaction reads from the primary, and has its own concerns. */
-const inTransaction = { readPreference: 'primary', readConcern: undefined, writeConcern: undefined };
+/** A transaction has its own concerns. */
+const inTransaction = { readConcern: undefined, writeConcern: undefined };
 
 const { tests, pools, sessions, outers } = processWide('mongodb', {
   tests: [] as ((client: unknown) => boolean)[],
@@ -46,6 +62,13 @@ const { tests, pools, sessions, outers } = processWide('mongodb', {
   sessions: new WeakMap<JoinedScope, Transaction>(),
   outers: new WeakMap<object, OuterTransaction>(),
 });
+
+const olderClients = processWide('mongodb-3', [] as (() => unknown)[]);
+
+/** In version 3, a collection has only its client's topology, by which the client is then found. */
+export function joinTopology(getClient: () => unknown): void {
+  olderClients.push(getClient);
+}
 
 /** Joins the clients that pass a test. The prototypes are those of their driver's classes. */
 export function joinClients(
@@ -58,11 +81,14 @@ export function joinClients(
   if (joined.has(collection)) return;
   joined.add(collection);
   for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
+  const isVersion3 = hasMethod(collection, 'findAndModify');
+  if (isVersion3) for (const name of Object.keys(olderIndexes)) joinMethod(collection, name, clientOf);
   if (hasMethod(client, 'bulkWrite')) joinMethod(client, 'bulkWrite', (each) => each);
   for (const name of ['initializeOrderedBulkOp', 'initializeUnorderedBulkOp']) {
     const original = propertyOf(collection, name) as Method;
     Reflect.set(collection, name, function (this: object, options?: object): unknown {
       const builder = original.call(this, options) as Record<'execute', Method>;
+      if (isVersion3) return joinOlderBuilder(builder, this, propertyOf(options, 'session'));
       joinMethod(builder, 'execute', () => clientOf(this));
       const execute = builder.execute.bind(builder);
       const session = propertyOf(options, 'session');
@@ -77,24 +103,68 @@ export function joinClients(
   }
 }
 
+/** In version 3, `execute` takes a write concern before its options. */
+function joinOlderBuilder(builder: Record<'execute', Method>, collection: object, session: unknown): unknown {
+  const routed = { executeBulk: builder.execute.bind(builder) };
+  joinMethod(routed, 'executeBulk', () => clientOf(collection));
+  builder.execute = (...args) => {
+    const callback = typeof args[args.length - 1] === 'function' ? args.splice(-1) : [];
+    return routed.executeBulk(args[0], { session, ...(args[1] as object) }, ...callback);
+  };
+  return builder;
+}
+
 function joinMethod(owner: object, name: string, findClient: (receiver: object) => unknown): void {
   const original = propertyOf(owner, name) as Method;
   requireMember(typeof original === 'function', name);
-  Reflect.set(owner, name, function (this: object, ...args: unknown[]): unknown {
+  Reflect.set(owner, name, function (this: object, ...passed: unknown[]): unknown {
+    const args = withBoundCallback(passed, name === 'find' || name === 'aggregate');
     const scope = currentScope();
     const pool = scope === null ? null : poolOf(findClient(this));
     if (scope === null || pool === null) return original.apply(this, args);
-    return route({ scope, pool, name, args }, (given) => original.apply(this, given));
+    return route({ scope, pool, name, args }, (given) => {
+      // MongoDB does not allow `count` in a transaction.
+      const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
+      return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
+    });
   });
+}
+
+/** The driver calls back in the async context of its socket, which may be the scope of another request. */
+function withBoundCallback(args: unknown[], getsCursor = false): unknown[] {
+  const callback = args[args.length - 1];
+  if (typeof callback !== 'function') return args;
+  const caller = new AsyncResource('OutboxCallback');
+  const bound: Method = (...results) => {
+    if (getsCursor && hasMethod(results[1], 'toArray')) bindReads(results[1] as Record<string, Method>);
+    return caller.runInAsyncScope(callback as Method, undefined, ...results);
+  };
+  return [...args.slice(0, -1), bound];
+}
+
+function bindReads(cursor: Record<string, Method>): void {
+  for (const name of cursorReads) {
+    const original = cursor[name]?.bind(cursor);
+    if (original !== undefined) cursor[name] = (...args) => original(...withBoundCallback(args));
+  }
+}
+
+function callBack(work: unknown, callback: Method): void {
+  void Promise.resolve(work).then(
+    (result) => process.nextTick(callback, null, result),
+    (error: unknown) => process.nextTick(callback, error),
+  );
 }
 
 /** Before version 6, a collection has its client only in private members. */
 export function clientOf(collection: object): unknown {
   const database = propertyOf(propertyOf(collection, 's'), 'db');
+  const topology = propertyOf(propertyOf(collection, 's'), 'topology');
   return (
     propertyOf(collection, 'client') ??
     propertyOf(database, 'client') ??
-    propertyOf(propertyOf(database, 's'), 'client')
+    propertyOf(propertyOf(database, 's'), 'client') ??
+    olderClients.map((getClient) => getClient()).find((client) => propertyOf(client, 'topology') === topology)
   );
 }
 
@@ -134,15 +204,13 @@ function route(call: Call, send: (args: unknown[]) => unknown): unknown {
   const { scope, pool, name, args } = call;
   const callback = args[args.length - 1];
   const isCursor = name === 'find' || name === 'aggregate';
-  const given = propertyOf(args[optionsIndexes[name] ?? 0], 'session') as Transaction | undefined;
+  const given = propertyOf(args[optionsIndexOf(name)], 'session') as Transaction | undefined;
   const own = hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
-  if (isCursor) return own !== null || typeof callback === 'function' ? send([...args]) : openCursor(call, send);
-  if (typeof callback === 'function') {
-    return void Promise.resolve(route({ ...call, args: args.slice(0, -1) }, send)).then(
-      (result) => process.nextTick(callback, undefined, result),
-      (error: unknown) => process.nextTick(callback, error),
-    );
-  }
+  // Only the driver has implicit sessions: one of its methods is calling another.
+  if (propertyOf(given, 'explicit') === false || (isCursor && own !== null)) return send([...args]);
+  if (typeof callback === 'function')
+    return callBack(route({ ...call, args: args.slice(0, -1) }, send), callback as Method);
+  if (isCursor) return openCursor(call, send);
   const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
   if (own !== null) return scope.meet(statement, pool, outerOf(own, pool)).then(() => send([...args]));
   return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
@@ -165,7 +233,9 @@ async function runInScope(
 
 /** A filter or a pipeline that was left out has to be spelled out before the options. */
 function withSession({ name, args }: Call, session: Transaction): unknown[] {
-  const all = withOptions(args, optionsIndexes[name] ?? 0, { ...inTransaction, session });
+  // Version 3 does not take a name for each method. Without one it follows the transaction's preference.
+  const readPreference = olderClients.length > 0 ? undefined : 'primary';
+  const all = withOptions(args, optionsIndexOf(name), { ...inTransaction, readPreference, session });
   return all.map((each) => each ?? (name === 'aggregate' ? [] : {}));
 }
 
@@ -179,18 +249,21 @@ function openCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
   if (session === undefined && !writes) return cursor;
   let hasStarted = false;
   let copy: Record<string, Method> | undefined;
-  for (const name of ['toArray', 'next', 'tryNext', 'hasNext']) {
+  for (const name of cursorReads) {
     const original = cursor[name]?.bind(cursor);
     // A cursor that outlasts the transaction unread is replaced by its clone, which has no session.
     const read: Method = (...given) => {
-      if (session?.hasEnded === true && !hasStarted)
+      if (propertyOf(session, 'hasEnded') === true && !hasStarted)
         return (copy ??= cursor['clone']?.() as typeof cursor)[name]?.(...given);
       hasStarted = true;
       return original?.(...given);
     };
     const statement: Statement = writes ? { kind: 'apart', reason: 'statement' } : { kind: 'read' };
-    cursor[name] = (...given) =>
-      given.length > 0 || currentScope() !== scope ? read(...given) : runInScope(call, statement, () => read());
+    cursor[name] = (...given) => {
+      if (currentScope() !== scope) return read(...given);
+      const reading = runInScope(call, statement, () => read());
+      return typeof given[0] === 'function' ? callBack(reading, given[0] as Method) : reading;
+    };
   }
   return cursor;
 }

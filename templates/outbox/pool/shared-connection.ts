@@ -150,7 +150,9 @@ export class SharedConnection<Real extends Connection> {
   /** MongoDB's transaction outlasts an error that did not come from the server. */
   private survives(error: unknown): boolean {
     const name = String(propertyOf(error, 'name'));
-    return this.pool.dialect === 'mongodb' && !/^Mongo(?:Server|BulkWrite|Network)/.test(name);
+    return (
+      this.pool.dialect === 'mongodb' && !/^(?:Mongo(?:Server|BulkWrite|Network|Error$)|BulkWriteError$)/.test(name)
+    );
   }
 
   /** Returns its name, or null if the client has no savepoints. */

@@ -27,6 +27,7 @@ import {
   checkTenants,
   pointsToOtherPool,
 } from './pool-rules.js';
+import { hasMongoose5 } from '../../../templates/mongoose-5.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
 import { hasTableCode } from '../../../templates/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
@@ -70,6 +71,7 @@ export function checkService(given: PlanState): void {
     );
   for (const { message } of findOldDriver(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
+  if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
   if (isTypeormTooOld(code.context.workspace, service))
     verdict.refuse(
       'database-unsupported',
@@ -87,6 +89,24 @@ export function checkService(given: PlanState): void {
   checkHooks(state, orm);
   if (!code.isJoined) checkValidators(state);
   if (service.database === 'mongodb') checkMongodb(state);
+}
+
+/** Mongoose 5 runs on callbacks, which only a joined connection and native promises keep in their scope. */
+function checkMongoose5({ code, verdict }: PlanState): void {
+  const [replaced] = sourcesWith(
+    code,
+    /\bmongoose(?: as any)?['"]?\)?\.Promise\s*=(?!\s*(?:global(?:This)?\.)?Promise\b)/,
+  );
+  if (replaced !== undefined)
+    verdict.refuse(
+      'database-unsupported',
+      `'${replaced.file}' gives Mongoose 5 another promise library, whose callbacks can run in the transaction of another request. Remove the assignment to 'mongoose.Promise'.`,
+    );
+  if (!code.isJoined)
+    verdict.refuse(
+      'database-unsupported',
+      "With Mongoose 5, queries reach a scope only through a joined connection. Call 'joinPool' on the connection where it is made.",
+    );
 }
 
 export function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
