@@ -111,6 +111,13 @@ export function migrateMongoStyle(found: FoundTool, project: ToolProject): Scrip
     : { ...style, isEsm: style.isTypeScript || text('moduleSystem') === 'esm' };
 }
 
+/** What a service passes to the function of `writeCreation`. TypeORM has its own copy of the driver's types. */
+const creationArguments = {
+  mongodb: 'client.db()',
+  mongoose: 'mongoose.connection',
+  typeorm: 'dataSource.mongoManager.mongoQueryRunner.databaseConnection.db()',
+};
+
 /** Without a migration tool: a function that the service calls when it starts. */
 export function writeCreation(
   { up, notes }: NewCollection,
@@ -118,15 +125,17 @@ export function writeCreation(
     role,
     directory,
     through,
-  }: { readonly role: TableRole; readonly directory: string; readonly through: 'mongodb' | 'mongoose' },
+  }: { readonly role: TableRole; readonly directory: string; readonly through: keyof typeof creationArguments },
   style: ScriptStyle,
 ): NewFile {
   const { end, indent, isEsm, isTypeScript, quote } = style;
   const type = through === 'mongoose' ? 'Connection' : 'Db';
   const name = toWords(`create ${role}`, 'camel');
   const content = [
-    ...(isTypeScript ? [`import type { ${type} } from ${quote(through)}${end}`, ''] : []),
-    `/** Makes the collection with its indexes; what is there stays. Call it when the service starts: \`await ${name}(${through === 'mongoose' ? 'mongoose.connection' : 'client.db()'})\`. */`,
+    ...(isTypeScript
+      ? [`import type { ${type} } from ${quote(through === 'mongoose' ? through : 'mongodb')}${end}`, '']
+      : []),
+    `/** Makes the collection with its indexes; what is there stays. Call it when the service starts: \`await ${name}(${through === 'typeorm' && isTypeScript ? `${creationArguments.typeorm} as never` : creationArguments[through]})\`. */`,
     isEsm
       ? `export async function ${name}(db${isTypeScript ? `: ${type}` : ''})${isTypeScript ? ': Promise<void>' : ''} {`
       : `exports.${name} = async function (db) {`,

@@ -7,6 +7,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import { outboxLanguage } from './language.js';
 import { librariesOf } from '../workspace/prisma.js';
 import { whileUnchanged } from '../workspace/while-unchanged.js';
+import { dataLayerOf } from '../workspace/typeorm-mongodb.js';
 
 /** Major and minor version. */
 export type Version = readonly [number, number];
@@ -140,7 +141,8 @@ const oldestDrivers = { mongoose: [5, 10], mongodb: [4, 0] } as const;
 
 /** In older versions neither a session nor a collection leads to its client, so no write would join a scope. */
 export const findOldDriver = whileUnchanged(
-  (workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] => {
+  (workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'orm' | 'database'>): Reason[] => {
+    const [root, orm] = [service.root, dataLayerOf(service)];
     if (orm !== 'mongoose' && orm !== 'mongodb') return [];
     const version = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm);
     if (version === null || !isBefore(version, oldestDrivers[orm])) return [];

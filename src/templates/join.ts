@@ -9,12 +9,13 @@ import { placeWithImports } from './place.js';
 import { hasScopeFor } from './variants.js';
 import { sharedPoolOf } from '../workspace/shared-pools.js';
 import { inLayout, withoutExtension } from './layout.js';
+import { dataLayerOf } from '../workspace/typeorm-mongodb.js';
 
 /** Whether `joinPool` is written for a service's stack. MikroORM 7 no longer runs on Knex. */
 export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
   const { orm, database, root } = service;
   if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
-  if ((database === 'mongodb') !== (orm === 'mongoose' || orm === 'mongodb')) return false;
+  if ((database === 'mongodb') !== (orm === 'mongoose' || dataLayerOf(service) === 'mongodb')) return false;
   return orm !== 'mikro-orm' || (inheritedVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
 }
 

@@ -19,6 +19,11 @@ const replacements: readonly (readonly [string | RegExp, string])[] = [
   ['mongo.Document', 'object'],
   ['mongo.Collection<Fields>', 'mongo.Collection'],
   [/\.bulkWrite\((inserts|updates),/, '.bulkWrite($1 as never[],'],
+  // The typings of `@types/mongoose` lack `getClient`.
+  [
+    /(?:\((one|other) as Connection\)|\b(one|database))\.getClient\(\)/g,
+    '($1$2 as unknown as { getClient(): { startSession(): ClientSession } }).getClient()',
+  ],
 ];
 
 export function forMongoose5(text: string): string {

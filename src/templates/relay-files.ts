@@ -15,6 +15,7 @@ import { renderParts, type RelayPart } from './relay-parts.js';
 import { sourceOf } from './split-templates.js';
 import { relayDriver, variantOf } from './variants.js';
 import { adapt, importsOf, placeTemplate, placeWithImports } from './place.js';
+import { dataLayerOf } from '../workspace/typeorm-mongodb.js';
 
 /** A relay runs in a Nest application with its database and clients, with its clients alone, or by itself. */
 type Frame = 'nest' | 'nest-clients' | 'standalone';
@@ -40,9 +41,9 @@ export interface RelayPlan {
 }
 
 /** Only TypeORM's connection can be taken from a Nest application; for any other ORM the relay opens its own. */
-export function relayFrame({ orm }: Pick<ServiceConfig, 'orm'>, appModule: AppModule | null): Frame {
+export function relayFrame(service: Pick<ServiceConfig, 'orm' | 'database'>, appModule: AppModule | null): Frame {
   if (appModule === null) return 'standalone';
-  return orm === 'typeorm' ? 'nest' : 'nest-clients';
+  return dataLayerOf(service) === 'typeorm' ? 'nest' : 'nest-clients';
 }
 
 /** Returns the relay's entry and all of the relay that it imports. */

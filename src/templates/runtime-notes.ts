@@ -2,6 +2,7 @@ import type { OrmId, ServiceConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import { joinPath } from '../workspace/paths.js';
 import { readTemplate } from './files.js';
+import { dataLayerOf } from '../workspace/typeorm-mongodb.js';
 
 const knex = 'Knex: `client.acquireConnection`, `client.pool._executeEventHandlers` and `__knex__disposed`.';
 const mongodb = "mongodb: the prototypes of `Collection` and `MongoClient`, and a collection's client.";
@@ -25,7 +26,7 @@ export function renderRuntimeNotes({ runtime, orm, database }: ServiceConfig): N
   if (runtime === undefined || orm === null) return [];
   const isMysql = database === 'mysql' || database === 'mariadb';
   const members = [
-    privateMembers[orm] ?? (isMysql ? [] : ['pg: none.', postgresJs]),
+    privateMembers[dataLayerOf({ orm, database }) ?? orm] ?? (isMysql ? [] : ['pg: none.', postgresJs]),
     isMysql && orm !== 'prisma' ? mysql2 : [],
   ].flat();
   const readme = readTemplate('runtime/README.md').replace('- {{members}}', () => `- ${members.join('\n- ')}`);

@@ -1,5 +1,6 @@
 import type { OrmId, ServiceConfig } from '../core/config.js';
 import { hasTemplate } from './files.js';
+import { dataLayerOf } from '../workspace/typeorm-mongodb.js';
 
 type Database = NonNullable<ServiceConfig['database']>;
 type Stack = Pick<ServiceConfig, 'orm' | 'database'>;
@@ -50,7 +51,8 @@ export function relayDriver({ orm, database }: Stack): 'pg' | 'mysql2' | null {
 }
 
 /** Of a file that differs per ORM or database, the one for this service; the name itself for any other. */
-export function variantOf(name: string, { orm, database }: Stack): string {
+export function variantOf(name: string, stack: Stack): string {
+  const [orm, database] = [dataLayerOf(stack), stack.database];
   const variants = byOrm[orm ?? 'typeorm'];
   switch (name) {
     case 'rows.ts':

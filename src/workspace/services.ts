@@ -23,6 +23,7 @@ import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
 import { recordedRuntime } from './shared-runtimes.js';
+import { connectsToMongodb } from './typeorm-mongodb.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -286,6 +287,7 @@ function describe(
       : variablesIn(connection.file, connection.text),
   );
   const [variable] = variables.size === 1 ? variables : [];
+  const database = detectDatabase(workspace, { root, orm }, dependencies).value;
   const outer = orm === 'doctrine' ? outerFolders(workspace, root) : [];
   return withLayout(workspace, {
     ...(outer.length === 0 ? {} : { [OUTER_FOLDERS]: outer }),
@@ -295,9 +297,9 @@ function describe(
     buses: Object.entries({ ...busPackages, ...phpBusPackages })
       .filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency)))
       .map(([bus]) => bus),
-    database: detectDatabase(workspace, { root, orm }, dependencies).value,
+    database,
     migrations:
-      orm !== 'typeorm'
+      orm !== 'typeorm' || database === 'mongodb'
         ? null
         : { tool: orm, directory: detectMigrationDirectory(workspace, root).value ?? joinPath(source, 'migrations') },
     outbox: outboxOf(workspace, root),
@@ -335,6 +337,8 @@ function detectDatabase(
   const stated = orm === 'prisma' ? prismaDatabase(workspace, root) : (connection.value?.database ?? null);
   const detected =
     stated === null ? databaseByDrivers(workspace, root, dependencies) : { ...connection, value: stated };
+  if (orm === 'typeorm' && detected.value === null && dependencies.has('mongodb') && connectsToMongodb(workspace, root))
+    return { value: 'mongodb' };
   // A library that is imported by a path alias is no dependency.
   const elsewhere =
     orm === 'prisma' && detected.value === null && !hasPrismaSchema(workspace, root)
@@ -358,10 +362,11 @@ export interface Guess {
 export function findGuesses(workspace: Workspace): readonly Guess[] {
   return findCandidates(workspace).flatMap(({ name, root, manifest: { dependencies } }) => {
     const orm = detectOrm(workspace, { root, outbox: outboxOf(workspace, root) }, dependencies);
+    const database = detectDatabase(workspace, { root, orm }, dependencies);
     const reasons = {
-      database: detectDatabase(workspace, { root, orm }, dependencies).guess,
+      database: database.guess,
       migrations:
-        orm === 'typeorm'
+        orm === 'typeorm' && database.value !== 'mongodb'
           ? (detectMigrationDirectory(workspace, root).guess ?? detectConnection(workspace, root).guess)
           : undefined,
     };

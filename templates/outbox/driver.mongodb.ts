@@ -44,7 +44,7 @@ export const driver: Driver<ClientSession> = {
       throw unsupported(`MongoDB's '${lastStep(query).name}'`, 'Call it outside, or use a method of a collection.');
     return clientOf(target);
   },
-  poolOf: clientOf,
+  poolOf: (target) => clientOf(target) ?? clientBelowTypeorm(target),
   isEager(query) {
     const { name } = lastStep(query);
     return query.steps.some((step) => cursors.test(step.name))
@@ -78,6 +78,14 @@ function clientOf(target: object): MongoClient | null {
   const database = propertyOf(propertyOf(target, 's'), 'db') ?? target;
   const client = propertyOf(database, 'client') ?? propertyOf(propertyOf(database, 's'), 'client') ?? target;
   return hasMethod(client, 'startSession') ? (client as MongoClient) : null;
+}
+
+/** Takes a data source, an entity manager, a repository or an active record's class. */
+function clientBelowTypeorm(target: object): MongoClient | null {
+  const isEntity = typeof target === 'function' && hasMethod(target, 'getRepository');
+  const holder = isEntity ? replay(target, [{ name: 'getRepository', args: [] }]) : target;
+  const runner = propertyOf(propertyOf(holder, 'manager') ?? holder, 'mongoQueryRunner');
+  return (propertyOf(runner, 'databaseConnection') as MongoClient | undefined) ?? null;
 }
 
 /** Not `withTransaction`, which may call `work` again. */

@@ -1,9 +1,13 @@
-import { hasMethod } from './driver-types.js';
+import { hasMethod, propertyOf } from './driver-types.js';
 import { clientOf, joinClients } from './pool/mongodb-client.js';
 import { isJoinable, requireMember } from './pool/pool.js';
 
-/** Makes every query of a MongoClient part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+/**
+ * Makes every query of a MongoClient, or of a TypeORM DataSource, part of the `withOutbox` or `withInbox` that it runs in.
+ * Returns its argument.
+ */
 export function joinPool<Client>(client: Client): Client {
+  if (propertyOf(propertyOf(client, 'options'), 'type') === 'mongodb') return joinDataSource(client);
   const { db } = Object(client) as { db?(name: string): { collection?(name: string): object | undefined } | undefined };
   const collection = hasMethod(client, 'startSession') ? db?.call(client, 'outbox')?.collection?.('outbox') : undefined;
   if (!isJoinable(collection?.constructor.name === 'Collection', 'a MongoClient') || collection === undefined)
@@ -12,4 +16,18 @@ export function joinPool<Client>(client: Client): Client {
   const prototypeOf = (each: unknown): object => Object.getPrototypeOf(each) as object;
   joinClients({ collection: prototypeOf(collection), client: prototypeOf(client) }, (each) => each === client);
   return client;
+}
+
+function joinDataSource<DataSource>(dataSource: DataSource): DataSource {
+  const driver = propertyOf(dataSource, 'driver');
+  const prototypeOf = (name: string): object =>
+    propertyOf(propertyOf(propertyOf(driver, 'mongodb'), name), 'prototype') as object;
+  const prototypes = { collection: prototypeOf('Collection'), client: prototypeOf('MongoClient') };
+  requireMember(prototypes.collection !== undefined, 'driver.mongodb');
+  // The driver makes its client when the data source is initialized.
+  joinClients(
+    prototypes,
+    (each) => each !== undefined && each === propertyOf(propertyOf(driver, 'queryRunner'), 'databaseConnection'),
+  );
+  return dataSource;
 }

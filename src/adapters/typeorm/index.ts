@@ -41,6 +41,20 @@ const WRITES = [
   'decrement',
   'clear',
 ];
+/** What `MongoRepository` and `MongoEntityManager` add. */
+const MONGODB_WRITES = [
+  'insertOne',
+  'insertMany',
+  'updateOne',
+  'updateMany',
+  'replaceOne',
+  'deleteOne',
+  'deleteMany',
+  'findOneAndUpdate',
+  'findOneAndReplace',
+  'findOneAndDelete',
+  'bulkWrite',
+];
 const BUILDER_READS = [
   'getOne',
   'getOneOrFail',
@@ -103,6 +117,7 @@ const typeorm = {
     'typeorm:DataSource': {
       members: {
         manager: 'typeorm:EntityManager',
+        mongoManager: 'typeorm:EntityManager',
         'getRepository()': 'typeorm:Repository',
         'getTreeRepository()': 'typeorm:Repository',
         'getMongoRepository()': 'typeorm:Repository',
@@ -124,6 +139,7 @@ const typeorm = {
         queryRunner: 'typeorm:QueryRunner',
         'getRepository()': 'typeorm:Repository',
         'getTreeRepository()': 'typeorm:Repository',
+        'getMongoRepository()': 'typeorm:Repository',
         'withRepository()': 'argument:0',
         'getCustomRepository()': 'instance-of:0',
         'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
@@ -193,7 +209,7 @@ const typeorm = {
     {
       effect: 'write',
       on: ['typeorm:Repository', 'typeorm:EntityManager'],
-      call: WRITES,
+      call: [...WRITES, ...MONGODB_WRITES],
       target: 0,
       implicitTransactionBy: { option: 'transaction' },
     },

@@ -95,7 +95,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
   const isThere =
     found?.files.some((source) => createsCollection(source, tables[role])) === true ||
     (isUpgrade && hasTableCode(workspace, service, 'outbox'));
-  const through = service.orm === 'mongoose' ? service.orm : 'mongodb';
+  const through = service.orm === 'mongoose' || service.orm === 'typeorm' ? service.orm : 'mongodb';
   const written = isThere
     ? []
     : [

@@ -7,6 +7,7 @@ import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import type { CommandContext } from '../context.js';
 import { withChanges } from '../join.js';
+import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
 /** Gives a new routes.ts a place for each event of the service. Only TypeORM's explicit form writes to that file. */
 export async function withSlots(
@@ -15,7 +16,7 @@ export async function withSlots(
   changes: readonly Change[],
 ): Promise<readonly Change[]> {
   const routes = changes.find(({ file, before }) => file === joinPath(service.outbox, 'routes.ts') && before === null);
-  if (routes?.after == null || service.orm !== 'typeorm') return changes;
+  if (routes?.after == null || dataLayerOf(service) !== 'typeorm') return changes;
   if (
     service.runtime !== undefined &&
     service.form !== 'explicit' &&

@@ -37,6 +37,7 @@ import { recordFiles } from '../update/record.js';
 import { describeOrder, findOrderedKinds } from './order.js';
 import { assertParts, possibleParts } from './parts.js';
 import { chooseTransports, findPeers } from './transports.js';
+import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
 /** What a relay is to be made for. */
 export interface Wanted extends UnitWishes {
@@ -296,7 +297,7 @@ function appModuleFor(
   const isAlone =
     module === undefined &&
     !transports.includes('nest') &&
-    (service.orm !== 'typeorm' || findAppModule(context.workspace, service) === null);
+    (dataLayerOf(service) !== 'typeorm' || findAppModule(context.workspace, service) === null);
   if (isAlone) return null;
   if (outboxLanguage(context.workspace, service) !== 'ts')
     throw new ToolError(

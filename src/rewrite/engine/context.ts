@@ -55,7 +55,10 @@ export function contextFor(
     service,
     services,
     // The explicit form calls `withRepository`.
-    form: service.orm === 'typeorm' && hasOldTypeorm(workspace, service) ? 'captured' : (wishes.form ?? null),
+    form:
+      service.orm === 'typeorm' && (service.database === 'mongodb' || hasOldTypeorm(workspace, service))
+        ? 'captured'
+        : (wishes.form ?? null),
     idempotent: wishes.idempotent ?? null,
     integrationEvent: wishes.integrationEvent === true,
     tables: config.tables,

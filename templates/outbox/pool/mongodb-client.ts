@@ -36,7 +36,7 @@ const optionsIndexes: Readonly<Record<string, number>> = {
   findOneAndReplace: 2,
   findOneAndDelete: 1,
 };
-/** The same for the methods of version 3 that do not call one of those. Mongoose 5 uses them. */
+/** The same for the methods of older versions that do not call one of those. Mongoose 5 and TypeORM use them. */
 const olderIndexes: Readonly<Record<string, number>> = {
   count: 1,
   update: 2,
@@ -82,7 +82,7 @@ export function joinClients(
   joined.add(collection);
   for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
   const isVersion3 = hasMethod(collection, 'findAndModify');
-  if (isVersion3) for (const name of Object.keys(olderIndexes)) joinMethod(collection, name, clientOf);
+  for (const name of Object.keys(olderIndexes)) if (hasMethod(collection, name)) joinMethod(collection, name, clientOf);
   if (hasMethod(client, 'bulkWrite')) joinMethod(client, 'bulkWrite', (each) => each);
   for (const name of ['initializeOrderedBulkOp', 'initializeUnorderedBulkOp']) {
     const original = propertyOf(collection, name) as Method;

@@ -1,3 +1,4 @@
+import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findOldDriver } from '../../../templates/compiler-settings.js';
 import { hasScope, upgradeCommand } from '../../../templates/delivery.js';
@@ -55,10 +56,12 @@ export function checkService(given: PlanState): void {
       `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
     );
   const limited =
-    orm.withoutTransactions &&
-    sourcesWith(code, orm.withoutTransactions).find(
-      ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
-    );
+    service.database === 'mongodb'
+      ? undefined
+      : orm.withoutTransactions &&
+        sourcesWith(code, orm.withoutTransactions).find(
+          ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
+        );
   if (limited !== undefined)
     verdict.refuse(
       'database-unsupported',
@@ -72,6 +75,7 @@ export function checkService(given: PlanState): void {
   for (const { message } of findOldDriver(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
   if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
+  if (orm.id === 'typeorm' && service.database === 'mongodb') checkTypeormOnMongodb(state);
   if (isTypeormTooOld(code.context.workspace, service))
     verdict.refuse(
       'database-unsupported',
@@ -106,6 +110,25 @@ function checkMongoose5({ code, verdict }: PlanState): void {
     verdict.refuse(
       'database-unsupported',
       "With Mongoose 5, queries reach a scope only through a joined connection. Call 'joinPool' on the connection where it is made.",
+    );
+}
+
+/** TypeORM's own transactions do nothing on MongoDB, while the other rules count on them. */
+function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): void {
+  const hasOwn =
+    steps.some((step) => isQuery(step) && step.action !== 'read' && step.action !== 'write') ||
+    findings.some(({ writes }) =>
+      writes.some((write) => write.receiver === null || transactionsOf(write).some((site) => site !== null)),
+    );
+  if (hasOwn)
+    verdict.refuse(
+      'database-unsupported',
+      'The write is in a transaction or a hook of TypeORM, which has no transactions on MongoDB. Write and publish in a plain function, and run this again: the scope is then their transaction.',
+    );
+  if (!code.isJoined)
+    verdict.refuse(
+      'database-unsupported',
+      "On MongoDB, TypeORM's queries reach a scope only through a joined data source. Call 'joinPool' on it where it is made.",
     );
 }
 

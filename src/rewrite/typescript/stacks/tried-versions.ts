@@ -15,7 +15,7 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   pg: ['8'],
   postgres: ['3', '4'],
   mysql2: ['3'],
-  mongoose: ['8', '9'],
+  mongoose: ['5', '8', '9'],
   mongodb: ['6', '7'],
 
   amqplib: ['0', '2'],
