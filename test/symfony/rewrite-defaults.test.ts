@@ -45,7 +45,8 @@ describe('between a write and its publish', () => {
     ['a broadcast whose result is used', '$rows = $this->hub->publish($order);'],
     ['a cache that is read back', `${CLEAR} $rows = $this->cached();`],
     ['a clearing that an earlier read decides', `$has = $this->pool->hasItem('a'); if ($has) { ${CLEAR} }`],
-    ['a GET of the written row', "$id = $order->getId(); $this->http->request('GET', 'orders/'.$id);"],
+    ['a GET that is made for its effect', "$this->http->request('GET', 'reindex');"],
+    ['a GET of the written row', "$id = $order->getId(); $rows = $this->http->request('GET', 'orders/'.$id);"],
   ])('%s is a question', async (_, between) => {
     expect(outcomeOf(await subject(between).rewrite('Subject.run', 'dual-publish'))).toBe('external?');
   });

@@ -2,15 +2,16 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { bodyOf, findAll } from '../source/nodes.js';
 import { outsideEffectOf } from '../trace/outside-effects.js';
-import { loopsAround, mayPrecede, rootOf, writesAmong, type Step } from '../trace/steps.js';
+import { levelsOf, loopsAround, mayPrecede, rootOf, writesAmong, type Step } from '../trace/steps.js';
 import { assignedValues, parameterOf } from '../trace/types.js';
 import type { ScopePlan } from './plan-state.js';
+import { useOf } from './sends.js';
 
 export function isHarmlessRead(plan: ScopePlan, step: Step): boolean {
   // Such a loop may be waiting for what another process does with the write.
   if (step.kind === 'lock' || loopsAround(step).some(({ node }) => node.type !== 'foreach_statement')) return false;
   const effect = outsideEffectOf(plan.code, step);
-  if (effect === 'http-get') return !mayAskForWrite(plan, step);
+  if (effect === 'http-get') return usesBody(step) && !mayAskForWrite(plan, step);
   if (effect !== 'http-response') return effect === 'cache-read' || effect === 'search' || effect === 'none';
   const response = fieldOf(step.node, 'object') ?? step.node;
   const requests = response.type === 'variable_name' ? assignedValues({ ...step, node: response }) : [response];
@@ -19,6 +20,18 @@ export function isHarmlessRead(plan: ScopePlan, step: Step): boolean {
     requests.every((request) =>
       plan.steps.some((each) => each !== step && each.node === request && isHarmlessRead(plan, each)),
     )
+  );
+}
+
+/** A GET of which at most the status is used is made for an effect. */
+function usesBody(request: Step): boolean {
+  const text = sourceOf(request.file, request.frame.fn);
+  const readsOnlyStatus = text.includes('getStatusCode') && !/->(?:toArray|getContent|getBody)\(/.test(text);
+  return (
+    !readsOnlyStatus &&
+    levelsOf(request)
+      .map(useOf)
+      .findLast((use) => use !== 'returned') !== 'discarded'
   );
 }
 
