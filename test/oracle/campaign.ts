@@ -158,6 +158,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         report.covered.push(
           ...shapesOf(program, setting.syntax),
           ...(rewrite.notes?.some((note) => note.startsWith('Default:')) === true ? ['default'] : []),
+          ...(toTold(rewrite.answers, rewrite.notes).keeps ? ['keep'] : []),
           ...new Set(Object.entries(rewrite.answers).map(([id, value]) => `${id.split(':')[0]}=${value}`)),
         );
       const failure = await check(program, rewrite);

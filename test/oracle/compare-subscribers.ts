@@ -74,7 +74,7 @@ const rules = {
     const { undisturbed, old, rewritten, isAtMostOnce } = runs;
     if (isAtMostOnce && !isCalm(runs)) return false;
     // The argument that fails is now computed after the commit.
-    const lost = runs.fault?.kind === 'step' && runs.told.answered('background') ? runs.fault.id : '';
+    const lost = runs.fault?.kind === 'step' && runs.told.logsArguments ? runs.fault.id : '';
     if (runs.background.includes(lost) && succeeds(undisturbed))
       return !isDeepStrictEqual(
         undisturbed.items.filter((step) => step !== lost),
@@ -88,7 +88,7 @@ const rules = {
   },
   /** With `keep`, a failed delivery and its redelivery leave what they left before. */
   'work-not-kept': ({ told, fault, old, undisturbed, rewritten, background }: Runs) => {
-    if (fault?.kind === 'step' && told.answered('background') && background.includes(fault.id)) return false;
+    if (fault?.kind === 'step' && told.logsArguments && background.includes(fault.id)) return false;
     const due = [...old.items, ...undisturbed.items];
     return (
       told.keeps &&

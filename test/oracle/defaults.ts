@@ -86,7 +86,7 @@ export function renderDefault(shape: DefaultShape, { step, id, written, conditio
       return { top: redis, text: "seen.push(Number(await redis.hget('rates', 'EUR')));" };
     case 'http-get':
       return {
-        text: `const ${step} = await fetch('https://partner.invalid/' + ${id});\nseen.push(Number(${step}.ok));`,
+        text: `const ${step} = await fetch('https://partner.invalid/' + ${id});\nseen.push(Number(await ${step}.text()));`,
       };
     case 'notice':
       return { top: mailer, text: mail };

@@ -103,7 +103,7 @@ export function createRecorder(database: TestDatabase): Recorder {
         await track(
           database.rows('items').then((rows) => rows.some((row) => row['id'] === body) || premature.push(id)),
         );
-      return { ok: true };
+      return { ok: true, text: async () => '3' };
     },
     start(next) {
       fault = next;

@@ -15,7 +15,7 @@ describe.skipIf(!postgres.available)('the oracle with every shape and choice', (
   ])('finds no difference in %s', async (_, programs) => {
     const { failures, covered } = await runBatch({ ...batch, isJavaScript: true, programs: programs.map(withShapes) });
     expect(failures).toEqual([]);
-    expect(covered).toEqual(expect.arrayContaining(['response', 'throw=keep', 'external=commit-before']));
+    expect(covered).toEqual(expect.arrayContaining(['response', 'keep', 'external=commit-before']));
   });
 
   const defaults = programsFrom(0, 2 * defaultShapes.length).map(withDefaults);
@@ -23,7 +23,7 @@ describe.skipIf(!postgres.available)('the oracle with every shape and choice', (
   it('finds no difference in the defaults, which need no answer', async () => {
     const { failures, covered } = await runBatch({ ...batch, programs: defaults.slice(0, defaultShapes.length) });
     expect(failures).toEqual([]);
-    expect(covered.filter((each) => each !== 'default' && each !== 'visibility=miss')).toEqual(defaultShapes);
+    expect(covered.filter((each) => !['default', 'keep', 'visibility=miss'].includes(each))).toEqual(defaultShapes);
   });
 
   it('finds none where an answer overrides them', async () => {

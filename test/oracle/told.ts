@@ -2,6 +2,8 @@
 export interface Told {
   /** After an error, the work so far commits: a write may lack its event, and a redelivery repeats it. */
   readonly keeps: boolean;
+  /** The arguments of unawaited work are computed after the commit, where their error is only logged. */
+  readonly logsArguments: boolean;
   /** Whether a question of this kind was answered, with this choice if one is given. */
   answered(kind: string, choice?: string): boolean;
 }
@@ -13,5 +15,8 @@ export function toTold(answers: Readonly<Record<string, string>>, notes: readonl
     answered('throw', 'keep') ||
     answered('swallowed', 'keep') ||
     notes.some((note) => /'keep: true'|^Default: .* the earlier write commits without its event/.test(note));
-  return { keeps, answered };
+  const logsArguments =
+    answered('background') ||
+    notes.some((note) => /^Default: .* An error in its arguments is then only logged/.test(note));
+  return { keeps, logsArguments, answered };
 }

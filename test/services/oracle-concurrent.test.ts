@@ -92,7 +92,7 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
 
 describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits a part of its work', () => {
   it.each([
-    ['mongodb', 'mongodb', 'failure-record', 'throw=keep'],
+    ['mongodb', 'mongodb', 'failure-record', 'keep'],
     ['mysql2', 'mariadb', 'payment', 'external=commit-before'],
   ])('has no new errors with %s on %s: %s', async (orm, engine, name, answer) => {
     const program = { ...contended(1, name), answerSeed: 6 };

@@ -105,7 +105,8 @@ function justifyMove(state: PlanState, move: Move): string | null {
   if (places.some((place) => seesOtherValues(state, place)) || isReadBack(state, calls)) return null;
   if (!calls.every((call) => startsWork(code, call) || !mayChangeData(state, call))) return null;
   const named = describe(subject.node);
-  if (isUnawaited) return `Nothing waits for ${named}, so it starts after the commit.`;
+  if (isUnawaited)
+    return `Nothing waits for ${named}, so it starts after the commit. An error in its arguments is then only logged.`;
   const caughtBy = flows.map(({ swallowers }) => swallowers.find((each) => holds(each) || isAllSettled(each.node)));
   const isContained = caughtBy.every((each) => each !== undefined);
   if (effect === 'cache-clear') {

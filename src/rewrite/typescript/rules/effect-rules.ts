@@ -71,7 +71,7 @@ function placeBackgroundWork(
     text: backgroundText(describe(step.node), describeBlock(block)),
     choices: [{ ...AFTER_COMMIT, text }],
   };
-  const note = `Nothing waits for ${describe(step.node)}, so it starts after the commit. What it writes and publishes is no safer than before.`;
+  const note = `Nothing waits for ${describe(step.node)}, so it starts after the commit. An error in its arguments is then only logged. What it writes and publishes is no safer than before.`;
   // A later wait of unknown kind may be for this work, as for an event that it emits.
   const mayBeAwaited = indexOf(state.steps)
     .externals.after(step)
