@@ -232,11 +232,12 @@ export const Line = mongoose.model('Line', lines);`;
     const { run } = await project(['mongoose', 'bullmq'], {
       'src/db.ts': setup,
       'src/worker.ts': `${broker}import { db, other } from './db';
-async function count(job) { await db.updateOne({}, { $inc: { count: job.data.count } }); }
+async function count(job) { await db.updateOne({}, { $inc: { count: job.data.count++ } }); }
 async function measure(job) { await other.create(job.data); }
 new Worker('counts', count);
 new Worker('readings', measure);`,
     });
+    await run('migration', 'inbox', '--write');
     expect(verdictOf(await run('inbox', 'count'))).toBe('conflict?');
     expect(verdictOf(await run('inbox', 'measure'))).toBe('query-unsupported');
   });

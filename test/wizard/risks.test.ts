@@ -1,0 +1,32 @@
+import { expect, test, vi } from 'vitest';
+import { proposeRewrite } from '../../src/wizard/rewrite.js';
+
+const question = (id: string, ...values: string[]) => ({
+  id,
+  text: id,
+  choices: values.map((value) => ({ value, text: value })),
+});
+const questions = [
+  question('time:a', 'same'),
+  question('external:a', 'after', 'inside'),
+  question('deadlock:a', 'fail'),
+];
+
+test.each([
+  ['yes', { 'external:a': 'after', 'deadlock:a': 'fail', 'time:a': 'same' }],
+  ['no', { 'external:a': 'after' }],
+])('one %s settles all risks, after the questions', async (reply, expected) => {
+  const choose = vi.fn().mockResolvedValueOnce('0').mockResolvedValueOnce(reply).mockResolvedValue('back');
+  const prepare = vi.fn((_step, _target, answers) => ({
+    questions: questions.filter(({ id }) => !(id in answers)),
+    reasons: [],
+    patch: '',
+    newFiles: [],
+    notes: [],
+    snippet: null,
+  }));
+  const session = { asker: { choose }, print: vi.fn(), git: null };
+  await proposeRewrite(session as never, { describe: () => '', prepare } as never, { step: 'dual-publish' } as never);
+  expect(choose.mock.calls[1][0].message).toBe('Accept these risks?');
+  expect(prepare.mock.lastCall[2]).toEqual(expected);
+});
