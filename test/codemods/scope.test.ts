@@ -219,7 +219,7 @@ const between = (code: string, parameters = 'order') =>
 test.each([true, false])('each hazard gets its question or its reason; joined pool: %s', async (isJoined) => {
   const expected = {
     throws: [between("if (order.late) throw new Error('late');"), 'throw'],
-    unawaited: [between("db('log').insert(order).then(() => {});"), 'unawaited'],
+    unawaited: [between("db('log').insert(order).then(() => {});"), isJoined ? 'background' : 'unawaited'],
     forEach: [between("order.lines.forEach(async (line) => { await db('log').insert(line); });"), 'unawaited'],
     caught: [
       `(order) {\n${save}\ntry { await db('log').insert(order); await announce(order); } catch {}\n}`,

@@ -94,3 +94,23 @@ test('an unawaited query follows the commit, unless its order matters or the own
   await rewrite('apart', '--answer', 'unawaited:src/loans.js:apart:db=wait');
   expect(read('src/loans.js')).toContain("waitFor(db('visits')");
 });
+
+test('a loop that needs a narrowed type commits before each round', async () => {
+  const source = `import { Queue } from 'bullmq';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+const queue = new Queue('loans');
+export async function lend(job: { shelf?: { name: string } }, ids: string[]) {
+  if (!job.shelf) throw new Error('No shelf.');
+  for (const id of ids) {
+    ${save}
+    await queue.add('lent', { id, shelf: job.shelf.name });
+  }
+}`;
+  const { rewrite, run } = await project(
+    { 'tsconfig.json': '{ "compilerOptions": { "strict": true } }', 'src/loans.ts': source },
+    ['bullmq', 'typescript'],
+  );
+  expect((await rewrite('lend')).reasons).toEqual([]);
+  expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish', partialCommits: ['commit-so-far'] }]);
+});

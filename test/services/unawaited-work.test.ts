@@ -12,8 +12,13 @@ import { service } from './service.js';
 
 const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
 
-const head = `const { Queue } = require('bullmq');
+const jobsModule = `const { Queue } = require('bullmq');
 const queue = new Queue(process.env.QUEUE, { connection: { url: process.env.REDIS_URL } });
+const addJob = queue.add.bind(queue);
+module.exports = { queue, addJob };
+`;
+
+const head = `const { queue, addJob } = require('./jobs');
 const tell = (id) => queue.add('added', { id });
 `;
 
@@ -207,6 +212,10 @@ async function rounds(id) {
     await tell(row);
   }
 }
+async function bound(id) {
+  await add(id);
+  await addJob('added', { id });
+}
 async function bridged(id) {
   await add(id);
   bus.emit('saved', id);
@@ -253,15 +262,16 @@ const projects = [
   {
     orm: 'knex',
     source: withLists,
-    jobs: 8,
+    jobs: 9,
     questions: {
       rounds: [],
+      bound: ['package'],
       bridged: ['unawaited'],
       bridgedAgain: [],
       unit: [],
       gathered: [],
       tasks: [],
-      aside: ['cache'],
+      aside: [],
     },
   },
   {
@@ -298,6 +308,7 @@ test.skipIf(!postgres.available || !redis.available).each(projects)(
     const dependencies = { [orm]: '*', pg: '8', bullmq: '5' };
     const cwd = temporaryProject({
       'package.json': JSON.stringify({ name: 'items', dependencies }),
+      'src/jobs.js': jobsModule,
       'src/handlers.js': `${head}${source}module.exports = { close, queue, ${names.join(', ')} };\n`,
     });
     mkdirSync(path.join(cwd, 'node_modules'));

@@ -1,5 +1,6 @@
 import { isForOutbox, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import type { ts } from '../../../core/typescript.js';
 import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
@@ -68,13 +69,16 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
     if (span === null) return [];
     if ('list' in span) checkMovable(span, verdict);
-    const traced = traceSpan(() => new Tracer(code, own, verdict), span);
-    const awaited = findUndeferrable(traced);
-    const steps =
-      awaited.length === 0 ? traced : traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
-    const state: ScopeState = { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
-    const scope = planScope({ ...state, steps: withBackgroundQueries(state) });
+    const trace = (awaited: readonly ts.Node[]): ScopeState => {
+      const steps = traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
+      return { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
+    };
+    const first = trace([]);
+    const awaited = findUndeferrable(first);
+    const state = awaited.length === 0 ? first : trace(awaited);
+    const steps = withBackgroundQueries(state);
+    const scope = planScope({ ...state, steps });
     const isDecorated = kind === 'handler' && scope.onError === null && 'list' in span && canDecorate(code, span);
     edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
     edits.loadForLibraries(span.fn, steps);

@@ -26,14 +26,17 @@ import { callQuestionId, type PlanState } from './plan-state.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 import { waitChoice } from '../../engine/questions/calls.js';
+import { findGuards } from './guarded-calls.js';
 
 export const WAIT = waitChoice;
 
-/** Returns the calls of background work that would get other arguments after the commit. The scope has to wait for them. */
-export function findUndeferrable(steps: readonly Step[]): readonly ts.Node[] {
-  return steps
-    .filter((step) => step.kind === 'external' && step.role === 'background' && readsChangingVariable(step))
-    .map(({ node }) => node);
+/** Returns the background work that depends on a variable or a lookup that cannot follow the commit. The scope has to wait for it. */
+export function findUndeferrable(state: PlanState): readonly ts.Node[] {
+  const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
+  if (works.length === 0) return [];
+  const { blocks, lookups } = findGuards(state, new Set());
+  const isGuarded = (work: ExternalStep): boolean => !blocks.has(work) && (lookups.get(work) ?? []).length > 0;
+  return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
 }
 
 /** Returns the steps with each unawaited query that the event does not need as background work, unless the owner has chosen to wait. */
@@ -49,8 +52,10 @@ export function withBackgroundQueries(state: PlanState): readonly Step[] {
     if (verdict.answerTo(id) !== undefined || !ts.isCallExpression(node)) continue;
     const work = { kind: 'external', role: 'background', frame: start.frame, node } as const;
     if (!canFollowCommit({ ...state, steps }, work)) continue;
+    const moved = steps.flatMap((step): Step[] => (step === query ? [work] : isUnder(step, work) ? [] : [step]));
+    if (findUndeferrable({ ...state, steps: moved }).includes(node)) continue;
     verdict.notes.add(`To commit ${describe(node)} with the event instead: --answer ${id}=wait`);
-    steps = steps.flatMap((step): Step[] => (step === query ? [work] : isUnder(step, work) ? [] : [step]));
+    steps = moved;
   }
   return steps;
 }
@@ -77,7 +82,6 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
     isDeferrable(work) &&
     !isReliedOn(work) &&
     !isInFailurePath(work) &&
-    !readsChangingVariable(work) &&
     !seesOtherValues(state, work)
   );
 }
