@@ -237,7 +237,7 @@ class Loan {
     ['kafkajs'],
   );
   expect(await obstacles()).toEqual({
-    variable: 'client-unknown entry',
+    variable: 'client-unknown',
     field: 'client entry',
     timed: 'client entry',
     flushes: 'publisher-does-more',
