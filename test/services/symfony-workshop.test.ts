@@ -85,7 +85,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten han
       await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
       for (const name of ['Parts.import', 'Parts.report', 'DeferredChores.__invoke']) await rewrite(name);
       await rewrite('Parts.pay', 'commit-before');
-      await rewrite('Parts.check', 'keep');
+      await rewrite('Parts.check');
       if (hasClients) {
         for (const name of ['OnChannel.run', 'OnExchange.run', 'OnExchange.again', 'OnCourier.run'])
           await rewrite(name, 'yes');
