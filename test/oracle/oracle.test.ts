@@ -50,7 +50,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       'sends at once',
       'hand',
       inTransaction,
-      /run: \(onSent\) => send\(args, onSent\)/,
+      /run: \(onSent\) => settle\(.*\)/,
       'run: ((sent) => () => sent)(send(args))',
       'sent-before-commit',
     ],
