@@ -304,7 +304,10 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
       between(`await db.raw("SELECT set_config('app.user', ?, true)", [order.id]);`),
       isJoined ? null : 'query-unsupported',
     ],
-    setsSession: [between(`await db.raw("SELECT set_config('app.user', ?, false)", [order.id]);`), 'query-unsupported'],
+    setsSession: [
+      between(`await db.raw("SELECT set_config('app.user', ?, false)", [order.id]);`),
+      isJoined ? null : 'query-unsupported',
+    ],
     ...(isJoined && {
       asserts: [between('assert.ok(order.id);'), 'throw'],
       koaThrows: [between('if (!order.id) ctx.throw(401);'), 'throw'],

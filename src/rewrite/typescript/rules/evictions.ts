@@ -51,7 +51,8 @@ function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonl
           !(ts.isCallExpression(node) && findChain(code, node) !== null)
         )
           found.set(node, calls);
-        for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0, [...calls, node]);
+        for (const fn of functions.filter((each) => !seen.has(each) && seen.add(each).has(each)))
+          search(fn, 0, [...calls, node]);
       }
       search(node, from, calls);
     }
