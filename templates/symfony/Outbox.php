@@ -125,6 +125,10 @@ class Outbox implements OutboxInterface
         $this->scopes->commitSoFar();
     }
 
+    /**
+     * Runs $call after the open scope has committed, in order with its sends, and not at all after a rollback. Inside
+     * another transaction, scope or inbox it runs at once.
+     */
     public function afterCommit(callable $call): void
     {
         $this->scopes->afterCommit($call);

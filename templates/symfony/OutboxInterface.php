@@ -9,6 +9,10 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /**
  * What application code calls to store messages. The container provides Outbox; tests can use Testing\InMemoryOutbox.
+ *
+ * afterCommit() is not declared, so that an implementation without it still loads.
+ *
+ * @method void afterCommit(callable $call)
  */
 interface OutboxInterface
 {
@@ -105,10 +109,4 @@ interface OutboxInterface
      * or inbox.
      */
     public function commitSoFar(): void;
-
-    /**
-     * Runs $call after the open scope has committed, in order with its sends, and not at all after a rollback. Inside
-     * another transaction, scope or inbox it runs at once.
-     */
-    public function afterCommit(callable $call): void;
 }

@@ -8,8 +8,16 @@ export function hasCurrentScopes(plan: Plan): boolean {
   return hasMethod(plan, 'commitSoFar', ['Outbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php']);
 }
 
+/** The interface does not require this method, so a team's own implementation may lack it. */
 export function hasAfterCommit(plan: Plan): boolean {
-  return hasMethod(plan, 'afterCommit', ['Outbox.php', 'Scope/Scopes.php']);
+  const { project, context } = plan.code;
+  const isMissing = project
+    .filesMentioning('OutboxInterface')
+    .map((file) => context.workspace.read(file) ?? '')
+    .some(
+      (text) => /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes('function afterCommit('),
+    );
+  return !isMissing && hasMethod(plan, 'afterCommit', ['Outbox.php', 'Scope/Scopes.php']);
 }
 
 function hasMethod({ code }: Plan, name: string, files: readonly string[]): boolean {
