@@ -298,7 +298,7 @@ const projects = [
     jobs: 4,
     questions: { promised: [], calledBack: [], thenCalledBack: [], locked: ['table-lock'] },
   },
-  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: ['hook-publish'] } },
+  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: [] } },
 ];
 
 test.skipIf(!postgres.available || !redis.available).each(projects)(
