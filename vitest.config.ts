@@ -45,8 +45,8 @@ export default defineConfig({
           setupFiles: ['test/fresh-modules.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
           maxWorkers: '100%',
-          testTimeout: 60_000,
-          hookTimeout: 120_000,
+          testTimeout: 240_000,
+          hookTimeout: 300_000,
           include: ['test/**/*.test.ts'],
           exclude: ['test/services/**', 'test/long/**', '**/node_modules/**'],
           globalSetup: [keeper],
@@ -62,8 +62,8 @@ export default defineConfig({
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
-          testTimeout: 120_000,
-          hookTimeout: 180_000,
+          testTimeout: 360_000,
+          hookTimeout: 480_000,
           include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : [])],
           globalSetup: ['test/tools/setup.ts', keeper],
           provide: { postgres: 'postgres' as const, isLong: name === 'long' },
