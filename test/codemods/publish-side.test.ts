@@ -200,7 +200,7 @@ exports.connects = (queue, event) => {
     ['inngest', 'pg-boss', '@trigger.dev/sdk', 'node-rdkafka', 'amqplib'],
   );
   expect(await obstacles()).toEqual({
-    ...{ sends: 'repeat', keeps: `${used} repeat`, queues: 'repeat', streams: 'entry', opens: 'entry' },
+    ...{ sends: 'repeat', keeps: used, queues: 'repeat', streams: 'entry', opens: 'entry' },
     entity: expect.stringContaining('no-codemod'),
   });
   await agree('sends');

@@ -1,6 +1,5 @@
 import { run, type Database, type Transaction } from '../database.js';
 import {
-  maxInlineBytes,
   sampleLimit,
   type ClaimedRow,
   type ClaimLimits,
@@ -30,8 +29,8 @@ const moment = "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)";
 const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 /** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
-/** The size is a DOUBLE, because drivers may give a BIGINT as text. */
-const content = `IF(LENGTH(payload) > ${maxInlineBytes}, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes`;
+// A claim spells out `maxInlineBytes`, because `outboxify check` reads it as text and runs it.
+// It returns the size as a DOUBLE, because drivers may give a BIGINT as text.
 
 /** The condition for these types, if there are any. */
 const ofTypes = (types: readonly string[]): string =>
@@ -49,7 +48,7 @@ const claim = (
   isFirstTry: boolean,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${content}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
@@ -63,7 +62,7 @@ const claimInOrder = (
   excluded: number,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${content}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
+): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;

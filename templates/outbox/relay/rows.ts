@@ -1,6 +1,5 @@
 import { run, type Database, type Transaction } from '../database.js';
 import {
-  maxInlineBytes,
   sampleLimit,
   type ClaimedRow,
   type ClaimLimits,
@@ -37,7 +36,7 @@ const followIndex = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit'
  */
 const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', $1, true), ${followIndex}`;
 
-const content = `CASE WHEN octet_length(payload::text) > ${maxInlineBytes} THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes`;
+// A claim spells out `maxInlineBytes`, because `outboxify check` reads it as text and runs it.
 
 /**
  * Written so that the index on (status, occurred_at, available_at) serves it whole, also when a plan is made without the
@@ -46,7 +45,7 @@ const content = `CASE WHEN octet_length(payload::text) > ${maxInlineBytes} THEN 
  */
 const claim = (
   further: string,
-): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", ${content}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${further}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
@@ -63,7 +62,7 @@ const aggregate = "aggregate_type || ' ' || aggregate_id";
 /** Also those that are not due: they hold up the later ones of their aggregate. */
 const claimInOrder = (
   own: string,
-): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", ${content}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
+): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
     greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${table}
   WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
