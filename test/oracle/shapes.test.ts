@@ -50,7 +50,7 @@ describe.skipIf(!postgres.available)('the oracle with every shape and choice', (
     } as const;
     const programs: Program[] = [{ seed: 1, bus: 'kafka', isMethod: false, body: [write, publish] }];
     const sabotage = (text: string): string =>
-      text.replace(/^  findClient: /m, '  findClient: () => ({ buffering() {} }), unused: ');
+      text.replace(/^ {2}findClient: /m, '  findClient: () => ({ buffering() {} }), unused: ');
     expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
     expect((await runBatch({ ...batch, programs, sabotage })).failures.map(ruleOf)).toEqual([
       'row-differs-from-message',

@@ -114,7 +114,7 @@ function restart(route: Route<Raw>, like: Raw, name: 'changeUser' | 'reset', arg
     : answer(
         new EventEmitter(),
         callback ?? ignore,
-        done.then(() => []),
+        done.then((): unknown[] => []),
       );
 }
 

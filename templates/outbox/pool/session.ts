@@ -82,9 +82,9 @@ export class Session {
   /** Returns the handle for the last statements of a transaction. If a tenant's role may not run one, the login role does. */
   handleOf({ handle, sql }: Connection): Connection['handle'] {
     if (sql === undefined || !this.defaults.has('role') || this.current.get('role') === 'none') return handle;
-    const runner: Runner = {
-      async runStatement<Row>(statement: string, values: readonly unknown[]) {
-        const send = () => (handle as unknown as Runner).runStatement<Row>(statement, values);
+    const runner: unknown = {
+      async runStatement(statement: string, values: readonly unknown[]): Promise<unknown> {
+        const send = (): Promise<unknown> => (handle as unknown as Runner).runStatement(statement, values);
         await sql.control(['SAVEPOINT outbox_role']);
         return send().catch(async (error: unknown) => {
           if (propertyOf(error, 'code') !== insufficientPrivilege) throw error;
@@ -93,7 +93,7 @@ export class Session {
         });
       },
     };
-    return runner as unknown as Connection['handle'];
+    return runner as Connection['handle'];
   }
 
   private async read(sql: Sql, names: readonly string[], into: Values): Promise<void> {
@@ -108,7 +108,7 @@ export class Session {
     if (this.dialect !== 'mysql') await sql.select('SELECT set_config($1, $2, false)', [name, value]);
     else if (name !== 'database()') {
       // A driver may return a number as text, which a numeric system variable does not take.
-      const text = value === null ? 'DEFAULT' : String(value);
+      const text = String(value).replace(/^null$/, 'DEFAULT');
       const isLiteral = name.startsWith('@@') && /^(?:\d+|DEFAULT)$/.test(text);
       await sql.select(`SET ${name} = ${isLiteral ? text : '?'}`, isLiteral ? [] : [value]);
     } else if (typeof value === 'string') await sql.control([`USE \`${value.replace(/`/g, '``')}\``]);
