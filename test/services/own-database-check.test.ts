@@ -103,7 +103,7 @@ describe("the check on a team's database", () => {
   });
 
   it.skipIf(!isHere.postgresql).each([
-    ['commit', 'capture', 'run: (onSent) => send(args, onSent)', 'run() {}'],
+    ['commit', 'capture', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'join', 'joinDriverPool(poolBelow(pool));', ''],
     ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
     ['relay', 'relay/rows', "SET status = 'sent'", "SET status = 'pending'"],
