@@ -42,7 +42,7 @@ export default defineConfig({
           server,
           execArgv,
           isolate: false,
-          setupFiles: ['test/fresh-modules.ts', 'test/parse-once.ts'],
+          setupFiles: ['test/fresh-modules.ts', 'test/no-fsync.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
           maxWorkers: '100%',
           testTimeout: 240_000,

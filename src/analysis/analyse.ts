@@ -8,6 +8,7 @@ import { findOtherLanguages } from '../core/not-read.js';
 import type { Place } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
 import { brokenManifests } from '../workspace/manifests.js';
+import { runtimeFileTest } from '../workspace/shared-runtimes.js';
 import { findStacks } from '../workspace/stacks.js';
 import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js';
 import { analysePhp, isPhpWrapper, type PhpAnalysis } from './analyse-php.js';
@@ -110,17 +111,18 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   const isOfDocs = (file: string): boolean =>
     applies(DOCS_FOLDER, file, disabled) && basename(workspace.root) !== 'src';
   const { onProgress } = options;
+  const isRuntime = runtimeFileTest(workspace);
   const countRead = phaseCounter(onProgress, 'reading', () => sources.length);
   const candidates = candidatesAmong(
     sources.filter((file) => {
       countRead(file);
-      return !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '');
+      return !isRuntime(file) && !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '');
     }),
     { workspace, resolve: links.resolve, frontend, catalog, config },
   );
   const reader = fileReader(workspace.read, workspace.caches?.facts, frontend);
   reader.parseAhead('typescript', candidates.files);
-  const facts = readReached(candidates.files, sources, { ...links, ...frontend, onProgress }, reader.read);
+  const facts = readReached(candidates.files, sources, { ...links, ...frontend, isRuntime, onProgress }, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);
   for (const each of declared) facts.set(each.file, each);
   reader.done();

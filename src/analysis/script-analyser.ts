@@ -5,6 +5,7 @@ import type { OnProgress } from '../core/progress.js';
 import type { SkippedFile } from '../core/report.js';
 import type { FileFacts } from '../ir/facts.js';
 import type { ModuleLinks } from '../ir/modules.js';
+import { runtimeFileTest } from '../workspace/shared-runtimes.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import { analyseProgram } from './findings/analyse-program.js';
 import type { Analyser } from './incremental/update.js';
@@ -83,10 +84,11 @@ function withEdit(scripts: Scripts, workspace: Workspace, files: readonly string
   const links = frontend.linkModules(workspace);
   const sources = frontend.findSources(workspace.files(), new Set(scripts.config.disabledHeuristics));
   const reader = fileReader(workspace.read, undefined, frontend);
+  const isRuntime = runtimeFileTest(workspace);
   const facts = readReached(
-    [...scripts.facts.keys(), ...files.filter((file) => sources.includes(file))],
+    [...scripts.facts.keys(), ...files.filter((file) => sources.includes(file) && !isRuntime(file))],
     sources,
-    { ...links, ...frontend },
+    { ...links, ...frontend, isRuntime },
     (file) => (files.includes(file) ? undefined : scripts.facts.get(file)) ?? reader.read(file),
   );
   return reader.skipped.some(({ file }) => files.includes(file))

@@ -7,7 +7,7 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import { generatedFolders } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/style-tools.js';
-import type { Workspace } from '../workspace/workspace.js';
+import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
 import { declareRuntimeImports } from './runtime-dependencies.js';
 import { unignoreRuntimes } from './runtime-ignores.js';
@@ -25,7 +25,7 @@ const readByPrettier = /\.(?:[cm]?[jt]sx?|json|ya?ml|md)$/;
  */
 export async function withExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
   const changes = [...given, ...declareRuntimeImports(project, given), ...unignoreRuntimes(project.workspace, given)];
-  const { workspace } = project;
+  const workspace = readingOnce(project.workspace);
   const written = changes.filter(({ before, after }) => after !== null && after !== before);
   const isChecked = (file: string): boolean =>
     prettierFolders(workspace, file).length > 0 ||

@@ -1,7 +1,7 @@
 import type { NewFile } from '../core/outcome.js';
 import { biomeFormatter } from '../workspace/biome.js';
 import type { Change } from '../workspace/sink.js';
-import type { Workspace } from '../workspace/workspace.js';
+import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
@@ -29,7 +29,8 @@ async function formatChange(workspace: Workspace, change: Change): Promise<Chang
 }
 
 /** Formats generated files with the project's Prettier, and marks them for its ESLint. */
-export async function formatNewFiles(workspace: Workspace, files: readonly NewFile[]): Promise<readonly NewFile[]> {
+export async function formatNewFiles(project: Workspace, files: readonly NewFile[]): Promise<readonly NewFile[]> {
+  const workspace = readingOnce(project);
   const formatted: NewFile[] = [];
   for (const { file, content: plain } of files) {
     const content = withLintHeader(workspace, file, plain);
@@ -45,7 +46,8 @@ export async function formatNewFiles(workspace: Workspace, files: readonly NewFi
 }
 
 /** The changes with their new files formatted, and with CRLF where the sources beside them have it. */
-export async function formatNewChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+export async function formatNewChanges(project: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  const workspace = readingOnce(project);
   const added = changes.flatMap(({ file, before, after }): readonly NewFile[] =>
     before === null && after !== null ? [{ file, content: after }] : [],
   );

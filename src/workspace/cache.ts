@@ -30,6 +30,9 @@ const LARGEST = 512 * 1024 * 1024;
 const DAYS = 30;
 const DIGEST = 20;
 
+/** The folders from which this process has removed the old caches. */
+const cleaned = new Set<string>();
+
 /** One of the caches of a project: in its `node_modules`, or else where the user's caches are. One that is broken counts as empty; one that can't be written is done without. */
 export function openCache(
   root: string,
@@ -44,7 +47,7 @@ export function openCache(
     replace(entries) {
       try {
         write(file, entries);
-        if (!existsSync(own)) forgetOld(folder);
+        if (!existsSync(own) && !cleaned.has(folder)) forgetOld(folder);
       } catch {
         // The next run works it out anew.
       }
@@ -105,6 +108,7 @@ function writeParts(file: string, parts: readonly Buffer[]): void {
 }
 
 function forgetOld(folder: string): void {
+  cleaned.add(folder);
   const oldest = Date.now() - DAYS * 24 * 60 * 60 * 1000;
   for (const name of readdirSync(folder))
     if (statSync(path.join(folder, name)).mtimeMs < oldest) rmSync(path.join(folder, name), { force: true });

@@ -22,7 +22,8 @@ export function isOfTests(file: string): boolean {
 
 /** Joins relative paths with `/` and takes `.` and `..` out; the root itself is `.`. */
 export function joinPath(...parts: readonly string[]): string {
-  return path.posix.normalize(path.posix.join(...parts)).replace(/(?<=.)\/$/, '');
+  const joined = path.posix.join(...parts);
+  return joined.length > 1 && joined.endsWith('/') ? joined.slice(0, -1) : joined;
 }
 
 /** Whether the absolute path `file` is `root` or lies within it. */

@@ -19,9 +19,24 @@ export function recordedRuntime(workspace: Pick<Workspace, 'read'>, outbox: stri
 
 /** Returns the folders of the run times that services import by a package's name, by that specifier. */
 export function runtimesByImport(workspace: Workspace): ReadonlyMap<string, string> {
-  const records = workspace.files().filter((file) => file.endsWith('/.generated.json'));
-  const places = records.flatMap((file) => recordedRuntime(workspace, joinPath(file, '..')) ?? []);
+  const places = recordedOutboxes(workspace).flatMap((outbox) => recordedRuntime(workspace, outbox) ?? []);
   return new Map(
     places.flatMap(({ runtime, runtimeImport }) => (runtimeImport === undefined ? [] : [[runtimeImport, runtime]])),
   );
+}
+
+/** Returns a test for the files in the project's Node run times. The flat layout has no such folder. */
+export function runtimeFileTest(workspace: Workspace): (file: string) => boolean {
+  const folders = recordedOutboxes(workspace).flatMap((outbox) => {
+    const place = recordedRuntime(workspace, outbox);
+    return place === null ? [] : [`${place.runtime}/`, `${outbox}/runtime/`];
+  });
+  return (file) => folders.some((folder) => file.startsWith(folder));
+}
+
+function recordedOutboxes(workspace: Workspace): readonly string[] {
+  return workspace
+    .files()
+    .filter((file) => file.endsWith('/.generated.json'))
+    .map((file) => joinPath(file, '..'));
 }

@@ -13,7 +13,8 @@ const eslintrcs = ['', '.js', '.cjs', '.json', '.yaml', '.yml'].map((end) => `.e
 
 /** Returns the first of these files that a folder has. */
 export function findIn(workspace: Reader, folder: string, names: readonly string[]): string | null {
-  return names.map((name) => joinPath(folder, name)).find((file) => workspace.read(file) !== null) ?? null;
+  const prefix = joinPath(folder) === '.' ? '' : `${joinPath(folder)}/`;
+  return names.map((name) => prefix + name).find((file) => workspace.read(file) !== null) ?? null;
 }
 
 export function manifestIn(workspace: Reader, folder: string): JsonObject {

@@ -1,6 +1,7 @@
 import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
+import '../no-fsync.js';
 import '../parse-once.js';
 
 /** `main`: the command line of the sources, for a test that mocks one of them. */

@@ -8,6 +8,7 @@ import type { Frontend } from '../../ir/frontend.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
 import { generatedFolders } from '../../workspace/services.js';
+import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
@@ -88,7 +89,7 @@ export function analyseProgram({
     model: combineModels(models),
     disabledHeuristics: new Set(config.disabledHeuristics),
     isGenerated,
-    ...specialFunctions({ program, config, outboxes, isDependency }),
+    ...specialFunctions({ program, config, outboxes, isRuntime: runtimeFileTest(workspace), isDependency }),
     packageOf,
     serviceOf,
     isTogether,

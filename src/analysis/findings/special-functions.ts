@@ -35,6 +35,7 @@ interface Project {
   readonly config: Config;
   /** Folders of the generated code. */
   readonly outboxes: readonly string[];
+  readonly isRuntime: (file: string) => boolean;
   /** Whether some manifest of the project asks for a package. */
   readonly isDependency: (name: string) => boolean;
 }
@@ -44,6 +45,7 @@ export function specialFunctions({
   program,
   config,
   outboxes,
+  isRuntime,
   isDependency,
 }: Project): Pick<InterpreterState, 'special' | 'specialExternal' | 'isScopeRuntime'> {
   const byFile = new Map<string, Map<string, SpecialFunction>>();
@@ -78,6 +80,7 @@ export function specialFunctions({
   );
   return {
     isScopeRuntime: (file) =>
+      isRuntime(file) ||
       withScopes.some((outbox) => file.startsWith(`${outbox}/`) && SCOPE_RUNTIME.test(file.slice(outbox.length + 1))),
     special: (file, name) => byFile.get(file)?.get(name),
     specialExternal: (module, name) => byModule.get(`${module}#${name}`),

@@ -7,15 +7,17 @@ import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { specifiersOf } from './declarations.js';
 
+interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
+  /** The analysis has a model of the run time, so it reads only those of its files that other code imports. */
+  readonly isRuntime?: (file: string) => boolean;
+  readonly onProgress?: OnProgress;
+}
+
 /** Facts of some files, and of what these reach by imports, however far: sources of the project, files beside it, and declarations. */
 export function readReached(
   files: readonly string[],
   sources: readonly string[],
-  {
-    resolve,
-    isSource,
-    onProgress,
-  }: Pick<ModuleLinks, 'resolve'> & Pick<Frontend, 'isSource'> & { readonly onProgress?: OnProgress },
+  { resolve, isSource, isRuntime, onProgress }: Reach,
   read: (file: string) => FileFacts | null,
 ): Map<string, FileFacts> {
   const facts = new Map<string, FileFacts>();
@@ -28,6 +30,7 @@ export function readReached(
     const found = read(file);
     if (found === null) continue;
     facts.set(file, found);
+    if (isRuntime?.(file) === true) continue;
     for (const specifier of specifiersOf(found)) {
       const target = resolve(specifier, file);
       if (target !== null && (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target)))
