@@ -5,7 +5,7 @@ import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
 import { parseLooseJson, toObject, toStrings } from './json.js';
 import { detectOrm } from './orm.js';
-import { isInFolder, joinPath } from './paths.js';
+import { foldersUp, isInFolder, joinPath } from './paths.js';
 import { hasPrismaSchema, prismaDatabase } from './prisma.js';
 import { isStandalone } from './standalone.js';
 import { busPackages, ormPackages } from './stacks.js';
@@ -307,7 +307,7 @@ function describe(
   });
 }
 
-/** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from the root of the monorepo. */
+/** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from a package around it. */
 function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest): ReadonlySet<string> {
   const hasOrm = (names: Iterable<string>): boolean =>
     [...names].some((name) => Object.values(ormPackages).flat().includes(name));
@@ -317,6 +317,7 @@ function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest):
   const sources = [
     ...manifests.filter(({ name }) => name !== null && name in toObject(devDependencies)),
     manifestOf(manifests, '.'),
+    ...foldersUp(root).map((folder) => manifestOf(manifests, folder)),
   ];
   const inherited = sources.map((each) => each.dependencies).find(hasOrm) ?? [];
   const buses = Object.values({ ...busPackages, ...phpBusPackages }).flat();

@@ -163,7 +163,7 @@ describe('the table in the schema of Drizzle', () => {
         plan({ 'drizzle.config.ts': drizzleConfig("...shared, schema: './src/schema.ts'"), 'src/schema.ts': users }),
       ),
     ).toEqual(['drizzle-config-computed']);
-    expect(refused(plan({ 'src/schema.ts': users }))).toEqual(['no-drizzle-config']);
+    expect(refused(plan({ 'src/schema.ts': users }))).toEqual(['no-migration-tool']);
     expect(
       refused(plan({ 'drizzle.config.ts': drizzleConfig("schema: './src/tables.ts'"), 'src/schema.ts': users })),
     ).toEqual(['no-drizzle-schema']);

@@ -2,8 +2,9 @@ import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { brokerFindingOf, type Finding, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { RewriteVerdict } from '../../report/json.js';
-import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
+import { planCompiler } from '../../templates/raise-target.js';
 import { hasSymfonyCode } from '../../templates/symfony/application.js';
 import { classFile } from '../../templates/symfony/layout.js';
 import { hasCodeFor } from '../../templates/variants.js';
@@ -66,6 +67,7 @@ export async function createPreview(
     flags.set(service, found);
     return found;
   };
+  const setUpRefusalsOf = await expectSetUp({ workspace, config }, 'outbox');
   /** One rewrite takes all findings of a handler. */
   const known = new Map<string, Preview>();
   const previewOf = (finding: Finding): Preview => {
@@ -84,7 +86,8 @@ export async function createPreview(
     if (stops !== undefined) return { possible: false, reasons: stops, patch: '' };
     if (hasCode || needsNoOutbox) return planned;
     const compiler = isOfPhp ? null : planCompiler(workspace, service);
-    if (compiler !== null && compiler.refusals.length > 0) return withCompiler(planned, compiler);
+    const refusals = isOfPhp ? [] : setUpRefusalsOf(service);
+    if (refusals.length > 0) return withRefusals(planned, refusals);
     const onlyAsks = isOfPhp && planned.reasons.length === 0;
     if (!planned.possible && !(onlyAsks && service.database === null)) return planned;
     if (service.database === null) {
@@ -175,6 +178,7 @@ export async function createInboxPreview(
   const { workspace: withInbox, obstacles } = await addAllCode(workspace, { ...config, services });
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: { ...config, services } }, withInbox);
+  const setUpRefusalsOf = await expectSetUp({ workspace, config }, 'inbox');
   return (subscriber) => {
     const service = serviceOf(services, subscriber.file);
     expectJoin(service);
@@ -182,12 +186,30 @@ export async function createInboxPreview(
     if (stops !== undefined) return { possible: false, reasons: stops };
     const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
     if (service === null || service.orm === 'doctrine' || hasTableCode(workspace, service, 'inbox')) return planned;
-    return withCompiler(planned, planCompiler(workspace, service));
+    return withRefusals(planned, setUpRefusalsOf(service));
   };
 }
 
-/** No rewrite is possible while `migration` refuses the service's compiler. */
-function withCompiler(planned: Preview, { refusals }: CompilerPlan): Preview {
+/** The ORMs whose schema has to get the table too, which not every schema can. */
+const WITH_SCHEMA = /^(?:prisma|drizzle|mikro-orm)$/;
+
+/** Returns a function that tells why `migration` would refuse a Node service, given the flags that it asks for. */
+async function expectSetUp(
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  role: 'outbox' | 'inbox',
+): Promise<(service: ServiceConfig) => readonly Reason[]> {
+  const { completions } = await import('../migration/command.js');
+  const { planMigration } = await import('../migration/plan.js');
+  return oncePerObject((service: ServiceConfig) => {
+    const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
+    const [request] = hasSchema ? completions({ workspace, config, service, role, tool: null, database: null }) : [];
+    const plan = request && planMigration({ ...request, name: null, now: Date.now(), live: null, isConcurrent: false });
+    return [...planCompiler(workspace, service).refusals, ...(plan?.refusals ?? [])];
+  });
+}
+
+/** No rewrite is possible while `migration` refuses the service. */
+function withRefusals(planned: Preview, refusals: readonly Reason[]): Preview {
   return refusals.length === 0 ? planned : { possible: false, reasons: [...planned.reasons, ...refusals], patch: '' };
 }
 

@@ -45,6 +45,7 @@ export const drizzleTool: MigrationTool = {
     const journal = project.workspace
       .files()
       .find((file) => isInFolder(file, project.root) && file.endsWith('/meta/_journal.json'));
+    if (config === null && journal === undefined && !project.dependencies.has('drizzle-kit')) return null;
     const directory =
       config?.out ?? (journal === undefined ? joinPath(project.root, 'drizzle') : joinPath(journal, '../..'));
     return { directory, files: sourcesIn(project.workspace, directory, isOne), database: config?.database ?? null };
