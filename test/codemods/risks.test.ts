@@ -71,3 +71,19 @@ test('on MySQL, only a scope that reads is READ COMMITTED', async () => {
   const isSet = async (name: string) => (await rewrite(name)).notes.join().includes('READ COMMITTED');
   expect([await isSet('lend'), await isSet('renew')]).toEqual([false, true]);
 });
+
+test("a subscriber's risks are accepted by their id", async () => {
+  const subscriber = `const { Worker } = require('bullmq');
+new Worker('loans', async function onLoan({ data: { id } }) {
+  await db('loans').insert({ id });
+  if ((await db('loans').count()) > 3) await db('holds').insert({ id });
+});`;
+  const { cwd, run } = await project(script(subscriber, {}), ['bullmq']);
+  await run('migration', 'inbox', '--write');
+  const { risks } = await run('inbox', 'onLoan', '--write');
+  expect((await outboxify(['inbox', 'onLoan'], { cwd })).stdout).toContain(`--accept ${risks.id}`);
+  expect((await outboxify(['inbox', 'onLoan', '--accept', 'abcdef12'], { cwd })).code).toBe(2);
+  expect((await run('inbox', '--all', '--accept', risks.id)).results).toMatchObject([{ status: 'ready' }]);
+  expect((await run('inbox', 'onLoan', '--write', '--accept', risks.id)).outcome).toBe('written');
+  expect((await run('scan')).subscribers).toMatchObject([{ inbox: true }]);
+});
