@@ -12,6 +12,7 @@ type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 const JOIN =
   /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
 const UNJOINED_ROUTER = /^(?!\s*(?:\/\/|\/?\*)).*(?<!joinPool\(\s*)\bwithReplicas\(/m;
+const MONGODB_CLIENT = /\bMongoClient(?:\.connect)?\(|['"](?:mongojs|mongoist|[\w@/-]+[/-]mongodb?)['"]/;
 const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\b[wW]ith(?:Out|In)box\(/m;
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
@@ -55,6 +56,13 @@ export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: Se
   const maker = { ...service, root: sharedPoolOf(workspace, service) ?? service.root };
   const found = service.orm === 'drizzle' ? findUse(workspace, maker, UNJOINED_ROUTER) : null;
   return found !== null && findUse(workspace, maker, JOIN) !== null ? found : null;
+});
+
+/** Mongoose is joined at its driver, so `Model.collection` takes part too. A client of the project's own would not. */
+export const hasOnlyMongooseClient = oncePerPair((workspace: Workspace, { orm }: ServiceConfig): boolean => {
+  const makesClient = (file: string): boolean =>
+    /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && MONGODB_CLIENT.test(workspace.read(file) ?? '');
+  return orm === 'mongoose' && !workspace.files().some(makesClient);
 });
 
 interface Use {

@@ -359,7 +359,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
         'mixed-transactions',
       ],
       parallel: [
-        "(order) {\nawait Promise.allSettled(order.lines.map((line) => db.transaction(async (trx) => {\nawait trx('log').insert(line);\nawait announce(line);\nawait trx('notes').insert(line);\n})));\n}",
+        "(order) {\nawait db('orders').insert(order);\nawait Promise.allSettled(order.lines.map((line) => db.transaction(async (trx) => {\nawait trx('log').insert(line);\nawait announce(line);\nawait trx('notes').insert(line);\n})));\n}",
         'catch-in-span',
       ],
     }),

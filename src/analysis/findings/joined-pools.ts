@@ -1,5 +1,5 @@
 import type { Config } from '../../core/config.js';
-import { hasJoinCode, isJoined } from '../../workspace/joins.js';
+import { hasJoinCode, hasOnlyMongooseClient, isJoined } from '../../workspace/joins.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -22,8 +22,9 @@ export function findJoinedPools(workspace: Workspace, config: Config, outboxes: 
   const services = resolveServices(workspace, config);
   return (file, { orm }) => {
     const service = serviceOf(services, file);
-    return (
-      service !== null && ((BELOW[orm] ?? orm) === service.orm || GUESSED.test(orm)) && isJoined(workspace, service)
-    );
+    if (service === null) return false;
+    const isOwn =
+      (BELOW[orm] ?? orm) === service.orm || (orm === 'mongodb' && hasOnlyMongooseClient(workspace, service));
+    return (isOwn || GUESSED.test(orm)) && isJoined(workspace, service);
   };
 }

@@ -143,3 +143,15 @@ export function modelQuestion({ object, call, orm }: Readonly<{ object: string; 
     ],
   };
 }
+
+export function bypassQuestion(write: string): Wording {
+  return {
+    text: `${write} is not given the transaction around it, and survives its rollback today. May a rollback undo it, and any other such write?`,
+    choices: [
+      {
+        value: 'roll-back',
+        text: "A rollback after that write undoes all writes of the scope, also a record of the attempt. The function then throws and sends no answer from inside the scope, even if a 'catch' there handles the error today.",
+      },
+    ],
+  };
+}

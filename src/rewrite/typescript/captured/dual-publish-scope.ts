@@ -1,6 +1,7 @@
 import { isForOutbox, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
-import type { ts } from '../../../core/typescript.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn } from '../../../editing/ast.js';
 import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
@@ -17,7 +18,7 @@ import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkOutbox, checkService } from '../rules/service-rules.js';
 import { unseenFieldNotes } from '../rules/unseen-fields.js';
 import { renderSnippet } from './snippet.js';
-import { anchorsOf, covers, findSpan, openersOf } from '../trace/span.js';
+import { anchorsOf, covers, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
 import { describe, fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
@@ -40,9 +41,34 @@ const ALL_OR_NOTHING =
 
 const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
 
+/**
+ * A scope goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
+ * MongoDB, and inside one whose 'catch' has to go on getting the error of the real commit.
+ */
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  const verdict = new Verdict(context.answers);
   const code = new Code(context, true);
+  const fn = code.functionAt(findings[0].handler.span);
+  const inner = fn === null ? null : findSpanInTransaction(code, fn, findings);
+  const around = planSpans(code, findings, null);
+  if (inner === null || !(isRefused(around) || catchesOwnCommit(inner))) return around;
+  const inside = planSpans(code, findings, inner);
+  return isRefused(inside) && (!isRefused(around) || context.service.database !== 'mongodb') ? around : inside;
+}
+
+function isRefused(result: CodemodResult): boolean {
+  return result.kind === 'blocked' && result.reasons.length > 0;
+}
+
+function catchesOwnCommit({ fn, statements: [node] }: StatementSpan): boolean {
+  const { tryBlock, catchClause } = ts.findAncestor(node.parent, ts.isTryStatement) ?? {};
+  if (catchClause === undefined || enclosingFunction(catchClause) !== fn) return false;
+  return /\bcommit/i.test(tryBlock?.getText() ?? '') && findIn(catchClause, ts.isThrowStatement) === undefined;
+}
+
+/** `inner` is the span to take in place of those around the writes' transactions. */
+function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null): CodemodResult {
+  const { context } = code;
+  const verdict = new Verdict(context.answers);
   const blocked = (): CodemodResult => {
     const { reasons, questions } = verdict;
     return {
@@ -59,13 +85,13 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const hosts =
     callers.length > 0 || fn === null
       ? callers.map((caller) => ({ ...caller, own: findings }))
-      : divideAtLoops(code, fn, findings, verdict).map((own) => ({
+      : (inner === null ? divideAtLoops(code, fn, findings, verdict) : [findings]).map((own) => ({
           fn,
           anchors: [...anchorsOf(fn, own), ...openersOf(code, fn, own)],
           own,
         }));
   const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
-    const found = findSpan(code, host, anchors);
+    const found = inner ?? findSpan(code, host, anchors);
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
     if (span === null) return [];
     if ('list' in span) checkMovable(span, verdict);
@@ -128,7 +154,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
     followUps: [
-      scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds) ? TOGETHER : ALL_OR_NOTHING,
+      inner !== null || scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds)
+        ? TOGETHER
+        : ALL_OR_NOTHING,
       ...verdict.notes,
       ...unseenFieldNotes(code, findings),
       ...bareBodyNotes(code, findings),

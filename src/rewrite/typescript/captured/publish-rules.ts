@@ -6,7 +6,8 @@ import { isLeftAlone } from '../rules/failure-rules.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/deferral.js';
 import { flowOf, type Flow } from '../trace/flow.js';
-import type { SendMode } from '../rules/plan-state.js';
+import { followsWrite, type SendMode } from '../rules/plan-state.js';
+import { isUndoneWith } from '../rules/query-rules.js';
 import { writeSendBlock, type SendBlock } from './send-block.js';
 import {
   ancestorsOf,
@@ -133,9 +134,10 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
   checkCallback(state, step);
   if (block === null && step.node === call) checkGuard(state, step);
   noteSecrets(state, step);
-  // Only a callback's rollback is seen at run time, and drops what was captured in it.
+  // A rollback drops what was captured in a callback, and on a joined pool what followed a write of the transaction.
   const [commit] = indexOf(steps).controls.after(step);
-  if (commit?.action === 'commit' && flowOf(commit, true).swallowers.length > 0)
+  const isDropped = state.code.isJoined && followsWrite(state, step, (write) => isUndoneWith(state, write, step));
+  if (!isDropped && commit?.action === 'commit' && flowOf(commit, true).swallowers.length > 0)
     verdict.refuse(
       'transaction-shape',
       `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`,

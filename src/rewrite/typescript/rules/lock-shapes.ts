@@ -267,6 +267,7 @@ const keepsOut = oncePerObject((target: ts.Node): boolean => {
     const condition = conditionOf(node);
     if (condition === undefined || !condition.getText().includes(text) || !mentions(condition)) return false;
     if (waitsOf(node.parent.parent).length > 0) return true;
+    if (condition.getText() === `!${text}` && reportsAbsence(node)) return false;
     const stops = (each: ts.Node): boolean =>
       !isInside(each, condition) &&
       (ts.isThrowStatement(each) ||
@@ -277,6 +278,12 @@ const keepsOut = oncePerObject((target: ts.Node): boolean => {
   };
   return branchesIn(target.getSourceFile()).some(isGuard);
 });
+
+/** `if (!this.channel) throw …` turns a request away while a field is empty, and a lock does so while it is set. */
+function reportsAbsence(node: ts.Node): boolean {
+  const isPlain = ts.isIfStatement(node) && node.elseStatement === undefined;
+  return isPlain && /^[{\s]*(?:throw\b|return (?:\{\}|\[\]))/.test(node.thenStatement.getText());
+}
 
 const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => {
   const branches: ts.Node[] = [];

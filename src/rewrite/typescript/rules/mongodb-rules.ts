@@ -18,6 +18,8 @@ const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a repl
 /** Checks what a transaction of MongoDB changes for the writes of a span. */
 export function checkMongodb(state: PlanState): void {
   const { code, steps, verdict } = state;
+  // Then the writes are in a transaction already.
+  if (state.span.isInTransaction === true) return;
   const { name } = code.context.service;
   if (hasReplicaSet(code, null)) verdict.notes.add(TRANSACTION);
   else

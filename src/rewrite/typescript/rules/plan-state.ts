@@ -64,8 +64,12 @@ export function publishesAfter({ steps }: PlanState, step: Step): readonly Step[
 }
 
 /** Whether the scope can commit in the middle of its work, or after an error. */
-export function canCommitSoFar({ code, kind }: Pick<PlanState, 'code' | 'kind'>): boolean {
-  return supportsCommitSoFar(code, kind);
+export function canCommitSoFar({
+  code,
+  kind,
+  span,
+}: Pick<PlanState, 'code' | 'kind'> & { readonly span?: Region }): boolean {
+  return span?.isInTransaction !== true && supportsCommitSoFar(code, kind);
 }
 
 const supportsCommitSoFar = oncePerPair((code: Code, kind: PlanState['kind']): boolean => {

@@ -33,6 +33,7 @@ import {
 } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
+import { checkBypass } from './bypassing-writes.js';
 import { isAwaitedFromField, isUnaffectedRead, WAIT } from './unawaited-work.js';
 import {
   FAIL,
@@ -70,8 +71,12 @@ export function enlistQueries(state: PlanState): boolean {
   if (code.isJoined) checkNested(state, caught);
   checkCovered(state);
   checkCommit(state);
-  if (keepsWrite(state, fatal, caught.length > 0)) caught.push(...fatal);
+  // The code's own transaction treats a failed query as it did before.
+  if (state.span.isInTransaction === true) return false;
   const { database } = code.context.service;
+  // On MongoDB, the question about the other caught errors covers these too.
+  if ((database === 'mongodb' && caught.length > 0) || keepsWrite(state, fatal, caught.length > 0))
+    caught.unshift(...fatal);
   const nested = database === 'mongodb' ? queries.find(({ action }) => action === 'transaction') : undefined;
   if (nested !== undefined)
     verdict.refuse(
@@ -86,6 +91,14 @@ export function enlistQueries(state: PlanState): boolean {
 
 /** A scope cannot hold back the commit of a transaction that began before it, so a later message would not be stored. */
 function checkCommit(state: PlanState): void {
+  const isBoundary = ({ action, node }: QueryStep): boolean =>
+    action === 'transaction' || action === 'commit' || node.getText().includes('.commitTransaction(');
+  const boundary = state.span.isInTransaction === true ? state.steps.filter(isQuery).find(isBoundary) : undefined;
+  if (boundary !== undefined)
+    state.verdict.refuse(
+      'transaction-shape',
+      `${describe(boundary.node)} begins or commits a transaction. Move it before the first write or after the publish.`,
+    );
   const [first] = indexOf(state.steps).controls.all;
   if (first?.action === 'commit' && publishesAfter(state, first).length > 0 && state.verdict.reasons.length === 0)
     state.verdict.refuse(
@@ -270,7 +283,7 @@ function isInBranch(level: Level): boolean {
 /** Whether today's code rolls a write back when a later step fails, because one transaction of its own holds both. */
 export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: Step, step: Step): boolean {
   for (let frame: Frame | null = write.frame; frame !== null; frame = frame.parent)
-    if (frame.kind === 'transaction' && isInFrame(step, frame)) return true;
+    if ((frame.kind === 'transaction' || frame.isInTransaction === true) && isInFrame(step, frame)) return true;
   const { controls, positionOf } = indexOf(steps);
   const open = controls.before(step).at(-1);
   if (open?.action !== 'transaction' || positionOf(open) > positionOf(write)) return false;
@@ -313,7 +326,8 @@ function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: Qu
 }
 
 /** Every write that the scan reports has to be one of the traced queries, in a transaction that the span opens or in none. */
-function checkCovered({ findings, steps, verdict, span, host, kind, code }: PlanState): void {
+function checkCovered(state: PlanState): void {
+  const { findings, steps, verdict, span, host, kind, code } = state;
   const queries = steps.filter(isQuery);
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
@@ -334,13 +348,11 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     const bypasses = (step: QueryStep): boolean =>
       !(step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(step.node.getText())) &&
-      levelsOf(step).some(({ frame }) => frame.kind === 'transaction') &&
+      (levelsOf(step).some(({ frame }) => frame.kind === 'transaction') || isBesideTransaction(state, step)) &&
       !/\.transacting\(/.test(step.node.getText());
-    if (transaction === null && own.filter((step) => isOnWay(step) || !passesHandle(step)).some(bypasses))
-      verdict.refuse(
-        'mixed-transactions',
-        `The write at ${file}:${line} bypasses the transaction around it and survives its rollback today. Move it out of that transaction's callback.`,
-      );
+    const bypass =
+      transaction === null ? own.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses) : undefined;
+    if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
     const isOuter =
       transaction !== null &&
       kind !== 'caller' &&
@@ -384,6 +396,17 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
     );
 }
 
+/** Whether a write runs between a transaction's begin and its commit, and does not name it. */
+function isBesideTransaction(state: PlanState, step: QueryStep): boolean {
+  return (
+    state.code.isJoined &&
+    state.kind === 'handler' &&
+    step.enlistment === 'needed' &&
+    !/transaction|\b(?:trx|txn?)\b/i.test(step.node.getText()) &&
+    isUndoneWith(state, step, step)
+  );
+}
+
 /** Whether the call in a transaction's callback that leads to a step is given that transaction. */
 function passesHandle(step: Step): boolean {
   const level = levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
@@ -392,7 +415,7 @@ function passesHandle(step: Step): boolean {
 }
 
 const OUTER =
-  'In a transaction that a caller has opened, the events are stored there and sent after its commit. A send that fails is then logged, and no longer rolls that transaction back.';
+  'In a transaction that is open around the scope, the events are stored there and sent after its commit. A send that fails is then logged, and no longer rolls that transaction back.';
 
 /** Writes on two connections cannot commit with one event. */
 function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict'>, inside: Write): void {

@@ -18,6 +18,7 @@ import { isInSources, sourcesWith } from '../trace/sources.js';
 import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
 import { questionId, type Decision, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
+import { hasOnlyMongooseClient } from '../../../workspace/joins.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
 import {
@@ -46,10 +47,11 @@ export function checkService(given: PlanState): void {
   const { code, steps, verdict } = state;
   const { service } = code.context;
   const queries = steps.filter(isQuery);
-  const orm =
-    steps.find(isWrite)?.orm ?? ormRewriters.find(({ id }) => state.kind === 'subscriber' && id === service.orm);
+  const own = ormRewriters.find(({ id }) => id === service.orm);
+  const ormOf = (step: QueryStep): OrmRewriter | undefined => (isBelowMongoose(state, step) ? own : step.orm);
+  const [orm = state.kind === 'subscriber' ? own : undefined] = steps.filter(isWrite).map(ormOf);
   if (orm === undefined) return;
-  const foreign = queries.find((step) => step.orm.id !== service.orm && state.edits.isEnlisted(step));
+  const foreign = queries.find((step) => ormOf(step) !== own && state.edits.isEnlisted(step));
   if (foreign !== undefined)
     return verdict.refuse(
       'several-data-sources',
@@ -93,6 +95,12 @@ export function checkService(given: PlanState): void {
   checkHooks(state, orm);
   if (!code.isJoined) checkValidators(state);
   if (service.database === 'mongodb') checkMongodb(state);
+}
+
+/** An inbox has to be given a model or a connection of Mongoose itself. */
+function isBelowMongoose({ code, kind }: PlanState, { orm }: QueryStep): boolean {
+  const { workspace, service } = code.context;
+  return orm.id === 'mongodb' && code.isJoined && kind === 'handler' && hasOnlyMongooseClient(workspace, service);
 }
 
 /** Mongoose 5 runs on callbacks, which only a joined connection and native promises keep in their scope. */

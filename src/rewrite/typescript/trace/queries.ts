@@ -128,7 +128,9 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
   ) {
     verdict.refuse(
       'query-unsupported',
-      `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`,
+      /^(?:withTransaction|transaction|startSession)$/.test(unsupported?.method ?? '')
+        ? `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one. Put all writes and the publish into that transaction; an inbox has to be asked there by hand.`
+        : `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`,
     );
     return null;
   }

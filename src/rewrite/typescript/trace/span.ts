@@ -1,4 +1,4 @@
-import type { Finding, ResolvedCall } from '../../../core/finding.js';
+import { transactionsOf, type Finding, type ResolvedCall } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import {
@@ -29,6 +29,8 @@ export interface Region {
   readonly statements: readonly ts.Node[];
   /** It can be left early. Unless it has `exits`, its result is the function's. */
   readonly isReturned: boolean;
+  /** It lies inside a transaction of the handler's own, which stores the events too. */
+  readonly isInTransaction?: boolean;
 }
 
 export interface StatementSpan extends Region {
@@ -51,6 +53,29 @@ export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.N
   const whole = growSpan(code, handler, nodes, ({ list }) => list.statements.slice(-1)) ?? small;
   if (!isAsync(whole.fn) || (endsFunction(whole) && !isBetterLeftOut(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
+}
+
+/** Like `findSpan`, but inside the transaction that holds all writes and publishes. Returns null if there is none. */
+export function findSpanInTransaction(
+  code: Code,
+  handler: FunctionNode,
+  findings: readonly Finding[],
+): StatementSpan | null {
+  const isHeld = ({ kind, writes }: Finding): boolean =>
+    kind === 'phantom-event' && !writes.flatMap(transactionsOf).includes(null);
+  if (!code.isJoined || !findings.every(isHeld)) return null;
+  const own = rangeOf(handler.body ?? handler);
+  const anchors = findings
+    .flatMap(({ publish, writes }) => [publish, ...writes])
+    .flatMap((effect) => {
+      const calls = [...effect.path, effect].map(({ span }) => span).filter((span) => isWithin(span, own));
+      // The first of them may be the call that is passed the transaction's callback.
+      const innermost = calls.findLast((span) => isWithin(span, calls[0] ?? own));
+      return (innermost && findNode(handler.getSourceFile(), innermost)) ?? [];
+    });
+  const span = growSpan(code, handler, anchors, () => [], true);
+  if (span === null || !isAsync(span.fn)) return null;
+  return !span.isReturned || endsFunction(span) ? span : { ...span, exits: findExits(span.fn, span.statements) };
 }
 
 /** Like `findSpan`, for a callback that may be skipped and has no result then. The span takes in what its exits skip. */
@@ -89,11 +114,13 @@ function growSpan(
   handler: FunctionNode,
   nodes: readonly ts.Node[],
   withExits: (span: StatementSpan) => readonly ts.Node[],
+  isInTransaction = false,
 ): StatementSpan | null {
   const anchors = new Set(nodes);
   for (;;) {
-    const span = spanAround(code, [...anchors], handler);
-    if (span === null) return null;
+    const found = spanAround(code, [...anchors], handler);
+    if (found === null) return null;
+    const span = { ...found, isInTransaction };
     const more = [
       ...(span.isReturned ? withExits(span) : []),
       ...requiredWith(code, span),
@@ -177,6 +204,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   for (const name of statements.flatMap(identifiersIn)) {
     const declaration = findVariable(name, name.text);
     if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
+    if (span.isInTransaction === true && holdsSession(code, declaration)) continue;
     // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a callback.
     if (holdsSession(code, declaration))
       required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));

@@ -52,10 +52,10 @@ export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]
 /** Lists what a span does. */
 export function traceSpan(
   newTracer: () => Tracer,
-  { fn, statements, chain, callbacks }: StatementSpan | ExpressionSpan,
+  { fn, statements, chain, callbacks, isInTransaction = false }: StatementSpan | ExpressionSpan,
 ): readonly Step[] {
   if (chain !== undefined) return newTracer().trace({ ...rootOf(fn, [chain]), chain });
-  return (callbacks?.parts ?? [rootOf(fn, statements)]).flatMap((part): readonly Step[] =>
+  return (callbacks?.parts ?? [{ ...rootOf(fn, statements), isInTransaction }]).flatMap((part): readonly Step[] =>
     'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
   );
 }

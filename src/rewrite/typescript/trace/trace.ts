@@ -21,6 +21,8 @@ export interface Frame {
   readonly statements?: readonly ts.Node[];
   /** For the root: the start of a chain of promises, which the work returns. */
   readonly chain?: ts.Node;
+  /** For the root: the span lies inside a transaction of the handler's own. */
+  readonly isInTransaction?: boolean;
 }
 
 export type FrameKind =

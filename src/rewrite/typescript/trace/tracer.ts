@@ -523,6 +523,8 @@ export class Tracer {
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const { read, write, publish } = call.effects;
     if ((!read && !write && !publish) || [...this.listed.values()].includes(node)) return;
+    // `Boolean(callback)` does not call its argument.
+    if (node.expression.getText() === 'Boolean') return;
     const steps = this.steps.slice(before);
     // The calls in a callback that was traced have had their own check.
     if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return;

@@ -1,0 +1,32 @@
+/** A write that is not given the transaction around it commits by itself today. In a scope, the two share a connection. */
+import { isWithin } from '../../../core/place.js';
+import { bypassQuestion } from '../../engine/questions/databases.js';
+import { normalize, rowChangeOf } from '../trace/row-changes.js';
+import { describe, isQuery, rangeOf, type QueryStep } from '../trace/trace.js';
+import { handlerQuestionId, type PlanState } from './plan-state.js';
+
+/** `isHeld` tells whether a query runs in that transaction. */
+export function checkBypass(state: PlanState, write: QueryStep, isHeld: (step: QueryStep) => boolean): void {
+  const { code, steps, verdict, kind } = state;
+  const own = lockedTableOf(state, write);
+  const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isHeld);
+  // The run time makes a statement wait for a transaction that has locked rows of its table.
+  const locked = earlier.flatMap((step) => lockedTableOf(state, step) ?? []);
+  const waits = own !== null && locked.some((table) => table === own || table === '' || own === '');
+  if (code.isJoined && kind === 'handler' && !waits)
+    verdict.decide({ id: `${handlerQuestionId(state, 'throw')}:bypass`, ...bypassQuestion(describe(write.node)) });
+  else
+    verdict.refuse(
+      'mixed-transactions',
+      `${describe(write.node)} bypasses the transaction around it and survives its rollback today. Pass it that transaction, or move it out.`,
+    );
+}
+
+/** Returns null for a query that locks no existing row, and an empty string if the table is not known. */
+function lockedTableOf({ code, findings }: PlanState, step: QueryStep): string | null {
+  if (step.action !== 'read' && step.action !== 'write') return null;
+  const change = rowChangeOf(code, step);
+  if (change === null ? step.action === 'read' : change.kind === 'insert') return null;
+  const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
+  return normalize(write?.target ?? '') || (change?.table ?? '');
+}
