@@ -87,3 +87,17 @@ new Worker('loans', async function onLoan({ data: { id } }) {
   expect((await run('inbox', 'onLoan', '--write', '--accept', risks.id)).outcome).toBe('written');
   expect((await run('scan')).subscribers).toMatchObject([{ inbox: true }]);
 });
+
+test("an upload's done() is asked about, and is no answer to the broker", async () => {
+  const subscriber = `const { Worker } = require('bullmq');
+const { Upload } = require('@aws-sdk/lib-storage');
+new Worker('loans', async function onLoan({ data: { id } }) {
+  await db('loans').insert({ id });
+  const upload = new Upload({ params: { Key: id } });
+  await upload.done();
+  await db('holds').insert({ id });
+});`;
+  const { run } = await project(script(subscriber, {}), ['bullmq', '@aws-sdk/lib-storage']);
+  await run('migration', 'inbox', '--write');
+  expect((await run('inbox', 'onLoan')).questions).toMatchObject([{ id: expect.stringMatching(/^external:/) }]);
+});
