@@ -68,7 +68,7 @@ export function enlistQueries(state: PlanState): boolean {
     if (step.isInferred === true) confirmQuery(code, verdict, step);
     if (step.enlistment === 'needed') edits.wrap(step.root, 'enlist');
   }
-  if (code.isJoined) checkNested(state, caught);
+  if (code.isJoined) checkNested(state, [...caught, ...fatal]);
   checkCovered(state);
   checkCommit(state);
   // The code's own transaction treats a failed query as it did before.
