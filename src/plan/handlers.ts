@@ -55,9 +55,10 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
   return all.map((group) => toState(group, { result, services, named })).sort(byPain);
 }
 
-/** Name of the event that a finding is about, as its subscribers and the outbox know it. */
+/** Name of the event that a finding is about, as its subscribers and the outbox know it. Failing that, where it goes. */
 export function eventOf({ publish }: Finding): string {
-  return findEventName(publish) ?? 'an event without a name';
+  const { exchange } = publish.route;
+  return findEventName(publish) ?? (exchange ? `a message to ${exchange}` : `a message through ${publish.bus}`);
 }
 
 /** Whether bindings of the broker decide who gets the event. */

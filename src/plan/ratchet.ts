@@ -51,7 +51,7 @@ export function compareWithBaseline(
     if (before !== undefined) return [regression(entry, before, about)];
     if (baseline?.some((known) => known.stage === 'legacy' && isSame(known, entry)) === true) return [];
     const origin = gone.find(
-      (known) => known.handler === entry.handler && known.event === entry.event && ![...moved.values()].includes(known),
+      (known) => known.handler === entry.handler && isSameEvent(known, entry) && ![...moved.values()].includes(known),
     );
     if (origin !== undefined) moved.set(entry, origin);
     return origin === undefined ? [newProblem(entry, about, baseline === null)] : [];
@@ -67,7 +67,12 @@ export function compareWithBaseline(
 /** By id; an event that only the outbox publishes has none. */
 function isSame(a: BaselineEntry, b: BaselineEntry): boolean {
   if (a.id !== null && b.id !== null) return a.id === b.id;
-  return a.file === b.file && a.handler === b.handler && a.event === b.event;
+  return a.file === b.file && a.handler === b.handler && isSameEvent(a, b);
+}
+
+/** Baselines up to 0.3.0 have one text for all events whose name the code does not tell. */
+function isSameEvent(known: BaselineEntry, { event }: BaselineEntry): boolean {
+  return known.event === event || (known.event === 'an event without a name' && event.startsWith('a message '));
 }
 
 /** Where a problem is, and the command that mends it or, where no codemod is for its libraries, says how to. */

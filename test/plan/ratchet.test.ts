@@ -182,3 +182,11 @@ describe('the ratchet', () => {
     );
   });
 });
+
+test('an older baseline still knows an event whose name the code does not tell', () => {
+  const now = handlers({ ...place, event: '' });
+  const [entry] = toBaseline(now);
+  expect(entry.event).toMatch(/^a message through \w/);
+  const before = { ...entry, id: null, stage: 'outbox-only', event: 'an event without a name' } as const;
+  expect(compareWithBaseline(now, [before])).toMatchObject([{ rule: 'stage-regression' }]);
+});
