@@ -8,6 +8,11 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 // These tests are about verdicts. test/services/oracle-concurrent.test.ts shows each hazard on a real database.
 
 const setups = {
+  'drizzle-orm': `import { drizzle } from 'drizzle-orm/node-postgres';
+import { pgTable } from 'drizzle-orm/pg-core';
+const client = drizzle('');
+const orders = pgTable('orders', {});
+const lines = pgTable('lines', {});`,
   knex: "import { knex } from 'knex';\nconst db = knex({});",
   typeorm: `import { DataSource, Repository } from 'typeorm';
 declare const db: DataSource;
@@ -119,6 +124,23 @@ test.each([
   ],
 ])('%s with %s', (_, client, body, verdict) => {
   expect(verdictOf('knex', client, body)).toBe(verdict);
+});
+
+test.each([
+  ['lines', ''],
+  ['orders', 'deadlock?'],
+])('a builder names its table, whatever its client is called: %s', (table, verdict) => {
+  const body = `await client.update(orders).set({}).where(id); await client.update(${table}).set({}).where(other);`;
+  expect(verdictOf('drizzle-orm', 'pg', body)).toBe(verdict);
+});
+
+test.each([
+  ['{ id }', ''],
+  ['{ other }', 'visibility?'],
+])('a read in a helper is judged by the filter that it is given: %s', (filter, verdict) => {
+  const top = "async function find(filter: object) { return await db('orders').where(filter); }";
+  const body = `${insert('orders')} const all = await find(${filter}); if (all.length > 1) id = other;`;
+  expect(verdictOf('knex', 'pg', body, { top })).toBe(verdict);
 });
 
 test('a helper that updates one row counts for each row that it is given', () => {

@@ -209,7 +209,7 @@ function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): str
     return canCollide && (one.criteria.length === 0 || !isSameRow(one, other));
   });
   if (first === undefined || second === undefined) return null;
-  const inserts = [...new Set([first, second])].map(({ step }) => describe(step.node)).join(' and ');
+  const inserts = [...new Set([first, second].map(({ step }) => describe(step.node)))].join(' and ');
   return `${inserts} can insert several rows into one table. Two calls that share two values of a unique column in opposite order deadlock.`;
 }
 
@@ -288,9 +288,11 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
   let harmless: HazardQuestion | null = null;
   for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {
     const isCheck = (read: QueryStep): boolean => {
-      if (!tablesReadBy(code, read.node).includes(table)) return false;
+      const isLink = /\.\$(?:add|set|remove)\(/.test(read.node.getText());
+      if (isLink || !tablesReadBy(code, read.node).includes(table)) return false;
       const text = textOf(code, read.node);
-      const seesOthers = AGGREGATE.test(text) || (kind === 'insert' && (!BY_ID.test(text) || NEGATION.test(text)));
+      const seesOthers =
+        AGGREGATE.test(text) || (kind === 'insert' && (!(BY_ID.test(text) || isGivenId(read)) || NEGATION.test(text)));
       return seesOthers && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
     };
     const later = indexOf(steps).queries.after(step);
@@ -304,6 +306,13 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
     }
   }
   return harmless;
+}
+
+/** Whether a read's filter is its function's first parameter, and the caller passes only an id there. */
+function isGivenId({ node, frame: { fn, site } }: QueryStep): boolean {
+  const filter = /\bwhere(?:: |\()(\w+)\s*[,})]/.exec(node.getText())?.[1] ?? '';
+  const given = site !== null && ts.isCallExpression(site) ? site.arguments[0]?.getText() : undefined;
+  return filter === fn.parameters[0]?.name.getText() && /^\{\s*_?id(?:: [\w.]+)?,?\s*\}$/.test(given ?? '');
 }
 
 /** Whether a read is in the `catch` of a `try` that holds nothing but the write, so that it runs only without that write. */

@@ -5,7 +5,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
 import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
-import { follow } from './constants.js';
+import { follow, injectionsOf } from './constants.js';
 import { iteratedBy } from './models.js';
 import { endsOf, keyOf } from './origins.js';
 import { argumentsOf, isInvocation, sqlOf } from './queries.js';
@@ -53,8 +53,8 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     // An instance belongs to the model that has loaded it.
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
     if (load !== undefined)
-      return { step, kind, isKeyed, table: normalize(receiverOf(load).getText()), criteria: [receiver] };
-    const table = step.orm.id === 'sequelize' ? receiver.getText() : tableOf(call, calls);
+      return { step, kind, isKeyed, table: normalize(modelNameOf(receiverOf(load))), criteria: [receiver] };
+    const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : tableOf(call, calls);
     return { step, kind, isKeyed, table: normalize(table), criteria: criteriaOf(calls) };
   }
   const [, verb, table] = statements.map((each) => SQL_WRITE.exec(each)).find((each) => each !== null) ?? [];
@@ -169,7 +169,7 @@ function receiverOf(call: Invocation): ts.Expression {
 
 /** A chain names its table in an argument, as `db('orders')` and `manager.insert(Order, …)` do, or else by its receiver. */
 function tableOf(call: Invocation, calls: readonly Invocation[]): string {
-  const receiver = receiverOf(call).getText();
+  const receiver = modelNameOf(receiverOf(call));
   const isGeneral = (text: string): boolean =>
     /(?:^|\.|\()(?:db|knex|tx|trx|em|\w*[mM]anager|dataSource)\)?$/.test(text);
   const named = calls
@@ -178,11 +178,26 @@ function tableOf(call: Invocation, calls: readonly Invocation[]): string {
       (each) =>
         /^(?:into|from|table|insertInto|updateTable|(?:select|delete)From|\$relatedQuery|get\w*Repository)$/.test(
           methodOf(each),
-        ) || isGeneral(receiverOf(each).getText()),
+        ) ||
+        isGeneral(receiverOf(each).getText()) ||
+        startsBuilder(each),
     )
     .flatMap((each) => each.arguments[0] ?? [])
     .find((each) => ts.isStringLiteralLike(each) || isModuleName(each));
   return named?.getText() ?? (isGeneral(receiver) ? (argumentsOf(call)[0]?.getText() ?? receiver) : receiver);
+}
+
+/** True for the first call of `update(orders).set(…)`, whatever the client is called. */
+function startsBuilder(call: ts.CallExpression): boolean {
+  const next = ts.isPropertyAccessExpression(call.parent) ? call.parent.name.text : '';
+  return /^(?:update\.set|insert\.values|delete\.where)$/.test(`${methodOf(call)}.${next}`);
+}
+
+/** Many classes have a `this.repository`, each for another table. */
+function modelNameOf(receiver: ts.Expression): string {
+  const injections = /^this\._?(?:repo|repository|model)$/.test(receiver.getText()) ? injectionsOf(receiver) : [];
+  const model = injections.find(({ expression }) => /^Inject(?:Repository|Model)$/.test(expression.getText()));
+  return (model?.arguments[0] ?? receiver).getText().replace(/\.name$/, '');
 }
 
 function isModuleName(node: ts.Expression): boolean {
