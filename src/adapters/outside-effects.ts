@@ -26,13 +26,13 @@ const READS =
 export const outsideClients: readonly OutsideClient[] = [
   {
     packages:
-      /^(?:ioredis|iovalkey|redis|@redis\/client|@upstash\/redis|@vercel\/kv|(?:@[\w-]+\/)?nestjs-(?:io)?redis|@nestjs-modules\/ioredis|(?:@nestjs\/)?cache-manager.*|keyv|cacheable|node-cache|lru-cache|memcached|memjs|@hapi\/catbox)$/,
+      /^(?:ioredis|iovalkey|redis|@redis\/client|@upstash\/redis|@vercel\/kv|(?:@[\w-]+\/)?nestjs-(?:io)?redis|@nestjs-modules\/ioredis|(?:@nestjs\/)?cache-manager.*|keyv|cacheable|.*[-/]cache|memcached|memjs|@hapi\/catbox)$/,
     methods: [
       [
-        /^(?:[hm]?get|hmget|hgetall|getBuffer|getMany|has|peek|h?exists|h?keys|hvals|[hsz]?scan|smembers|sm?ismember|[sz]card|zscore|zcount|[lz](?:rev)?range(?:byscore)?|[hl]len|p?ttl)$/i,
+        /^(?:[hm]?get|hmget|hgetall|getBuffer|getMany|getKey|has|peek|h?exists|h?keys|hvals|[hsz]?scan|smembers|sm?ismember|[sz]card|zscore|zcount|[lz](?:rev)?range(?:byscore)?|[hl]len|p?ttl)$/i,
         'cache-read',
       ],
-      [/^(?:[hm]?del|delete(?:Many)?|unlink|drop|clear|reset|flush\w*)$/i, 'cache-clear'],
+      [/^(?:[hm]?del|del(?:ete)?(?:Many|Keys?)?|unlink|drop|clear|reset|flush\w*)$/i, 'cache-clear'],
       [/^(?:[hm]?set|p?setex|hmset|p?expire)$/i, 'cache-write'],
     ],
   },
@@ -76,7 +76,7 @@ export const outsideClients: readonly OutsideClient[] = [
       /^(?:(?:node:)?fs(?:\/promises)?|fs-extra|@aws-sdk\/(?:client-s3|lib-storage|s3-request-presigner)|@google-cloud\/storage|@azure\/storage-blob|minio|cloudinary)$/,
     methods: [
       [READS, 'read'],
-      [/^(?:presigned|pathExists)/, 'read'],
+      [/^(?:presigned|(?:path|bucket)Exists)/, 'read'],
       [ANY, 'storage'],
     ],
   },
@@ -103,11 +103,12 @@ export const outsideClients: readonly OutsideClient[] = [
       [/^(?:\w*[vV]ariation\w*|isEnabled)$/, 'read'],
     ],
   },
+  { packages: ANY, methods: [[/^get(?:Pres|S)ignedUrl$/, 'read']] },
 ];
 
 /** Packages that compute in the process, or only log and measure. */
 export const inProcessPackages =
-  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|neverthrow|ts-results(?:-es)?|oxide\.ts|await-to-js|@attio\/fetchable|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|log4js|loglevel|consola|tslog|nest-winston|hot-shots|node-statsd|dd-trace|newrelic|elastic-apm-node|applicationinsights|@willsoto\/nestjs-prometheus|@aws-lambda-powertools\/(?:logger|metrics|tracer)|i18next|nestjs-i18n|xml2js|fast-xml-parser|papaparse|csv-(?:parse|stringify).*|liquidjs|nunjucks|@tiptap\/.*|prosemirror-.*|@casl\/.*|http-errors|@hapi\/boom|superjson|avsc|protobufjs|libphonenumber-js|ua-parser-js|cron-parser|deepmerge|bson|os|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
+  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|neverthrow|ts-results(?:-es)?|oxide\.ts|await-to-js|@attio\/fetchable|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|log4js|loglevel|consola|tslog|nest-winston|hot-shots|node-statsd|dd-trace|newrelic|elastic-apm-node|applicationinsights|@willsoto\/nestjs-prometheus|@aws-lambda-powertools\/(?:logger|metrics|tracer)|i18next|nestjs-i18n|xml2js|fast-xml-parser|papaparse|csv-(?:parse|stringify).*|liquidjs|nunjucks|@tiptap\/.*|prosemirror-.*|@casl\/.*|http-errors|@hapi\/boom|superjson|avsc|protobufjs|libphonenumber-js|ua-parser-js|cron-parser|deepmerge|bson|os|chalk|signale|convict|i18n|immer|radash|remeda|es-toolkit.*|deep-(?:object-)?diff|fast-(?:deep-equal|json-patch)|json-diff-ts|jsondiffpatch|object-hash|jsonpath(?:-plus)?|jsonata|jwt-decode|xml2json|xss|happy-dom|(?:isomorphic-)?dompurify|http-status(?:-codes)?|express-validator|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
 
 /** Methods that only make or configure a client, if nothing waits for them. */
 export const setUpMethods =

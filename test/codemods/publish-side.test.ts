@@ -73,7 +73,7 @@ async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
     confirms: 'confirm',
     acts: 'publish-options',
     optional: '',
-    guarded: 'skip',
+    guarded: '',
     drains: '',
   });
   for (const name of ['optional', 'confirms']) await agree(name);

@@ -154,7 +154,9 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
       `${bus.transport} keeps nothing for a subscriber that is not connected: the outbox guarantees the publish, not its receipt.`,
     );
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
-    verdict.notes.add(`The retry around ${describe(call)} no longer sees a failed send. The relay retries it.`);
+    verdict.notes.add(
+      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox for the relay.`,
+    );
 }
 
 /** A request of version 2 of the AWS SDK has other methods, and is not sent without one of them. */

@@ -16,7 +16,11 @@ export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
     );
   const guard = clientGuard(step);
   if (guard === undefined) return;
-  verdict.decide({ id: questionId('skip', fileOf(call), method), ...skipQuestion(describe(guard)) });
+  verdict.assume(
+    { id: questionId('skip', fileOf(call), method), ...skipQuestion(describe(guard)) },
+    'as-today',
+    `While ${describe(guard)} skips the publish, the write commits without its event, as it does today, and 'scan' and 'status' do not show that. To keep events while the broker is down, remove the check.`,
+  );
 }
 
 /** `capture(bus, link?.channel)` ends the chain, so the call needs a `?.` of its own. */

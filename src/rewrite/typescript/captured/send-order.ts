@@ -8,8 +8,17 @@ import type { Decision } from '../../engine/verdict.js';
 import { cannotFollow } from '../trace/branches.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import type { Flow } from '../trace/flow.js';
-import type { ResultUses } from '../trace/results.js';
-import { describe, isInFrame, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
+import { isOnlyLogged, type ResultUses } from '../trace/results.js';
+import {
+  describe,
+  isInFrame,
+  isUnder,
+  levelsOf,
+  type Frame,
+  type Level,
+  type PublishStep,
+  type Step,
+} from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 import { JOB_ID_CHANGES } from './result-rules.js';
 import { callbackOf } from './send-callbacks.js';
@@ -31,7 +40,9 @@ export function askForLaterWrite(
     // The question `send` is about a write that responds to a failed send.
     !(canCommitSoFar(state) && levelsOf(write).some((level) => isInCatchOf(step, level))) &&
     !cannotFollow(step, write) &&
-    (reader !== null || !swallowers.some((swallower) => hidesOutcome(swallower, step, write)));
+    !swallowers.some(
+      (swallower) => (reader === null || isUnder(reader, swallower)) && hidesOutcome(swallower, step, write),
+    );
   const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
   const learnsOutcome = (write: Step): boolean =>
     swallowers.slice(0, 1).some((swallower) => !isUnder(write, swallower));
@@ -77,7 +88,7 @@ function hidesOutcome(swallower: Level, step: PublishStep, write: Step): boolean
   const inner = levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1);
   const staysSilent = inner.every((level) => !leavesTrace(level.frame === frame ? node : level.frame.fn, level.node));
   if (!staysSilent) return false;
-  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && frame.site !== null && isIgnored(frame.site));
+  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(frame));
 }
 
 /** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
@@ -93,7 +104,12 @@ const leavesTrace = oncePerPair((root: ts.Node, call: ts.Node): boolean => {
   return findIn(root, acts) !== undefined;
 });
 
-function isIgnored(call: ts.Node): boolean {
-  const { kind, node, isRead } = useOf(call);
-  return !isRead && kind === 'awaited' && useOf(node).kind === 'discarded';
+/** Whether the callers of a frame at most log what it returns. */
+function isIgnored({ site, parent }: Frame): boolean {
+  if (site === null || parent === null) return false;
+  const { kind, node, isRead } = useOf(site);
+  const rest = kind === 'awaited' ? useOf(node).kind : kind;
+  if (isRead) return false;
+  if (rest === 'returned') return parent.kind === 'call' && isIgnored(parent);
+  return kind === 'awaited' && (rest === 'discarded' || isOnlyLogged(node));
 }

@@ -28,6 +28,7 @@ import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 import { formatterComments, isLongSpan } from './long-span.js';
+import { onlyLogs } from '../rules/deferral.js';
 import { returnQuestion } from '../../engine/questions/errors.js';
 
 /** Refuses a span whose meaning would change if it moved into a callback. */
@@ -100,7 +101,7 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
         'exit-in-span',
         `The 'try' around ${describe(exit)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
       );
-    else
+    else if (!isErrorPassedOn(exit, fn))
       verdict.decide({
         id: questionId(
           'return',
@@ -111,6 +112,22 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
         ...returnQuestion(describe(exit)),
       });
   }
+}
+
+/** Whether each `try` around a node at most logs an error, and throws the same one again. */
+function isErrorPassedOn(node: ts.Node, fn: ts.Node): boolean {
+  if (node === fn) return true;
+  if (!ts.isTryStatement(node)) return isErrorPassedOn(node.parent, fn);
+  const statements = node.catchClause?.block.statements ?? [];
+  const last = statements.at(-1);
+  return (
+    node.finallyBlock === undefined &&
+    last !== undefined &&
+    ts.isThrowStatement(last) &&
+    last.expression.getText() === node.catchClause?.variableDeclaration?.name.getText() &&
+    statements.slice(0, -1).every(onlyLogs) &&
+    isErrorPassedOn(node.parent, fn)
+  );
 }
 
 function isHoisted(node: ts.Node): boolean {

@@ -37,7 +37,7 @@ export function checkCatches(state: PlanState): string | null {
   for (const step of steps.filter(isPublish))
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
-      if (frame.parent !== null) verdict.notes.add(`${text}. The relay retries it.`);
+      if (frame.parent !== null) verdict.notes.add(`${text}. The message waits in the outbox for the relay.`);
       else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
     }
   for (const step of steps.filter(isPublish)) {

@@ -13,6 +13,7 @@ import { indexOf } from '../trace/step-index.js';
 import {
   ancestorsOf,
   describe,
+  isInFailurePath,
   isUnder,
   levelsOf,
   nodeIn,
@@ -26,6 +27,7 @@ import { findPublishBefore } from './after-publish.js';
 import { deferredExpression, findLaterWrite, localsIn } from './deferral.js';
 import { findBlockAround, type GuardedBlock } from './guarded-calls.js';
 import { writesBefore, type PlanState } from './plan-state.js';
+import { isUndoneWith } from './query-rules.js';
 import { assignedBy } from './repeatable.js';
 
 export interface DefaultPlace {
@@ -54,6 +56,11 @@ interface Move {
 
 export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
   if (step.role !== 'other' && step.role !== 'timer') return null;
+  if (freedom.canStay && isInOwnTransaction(state, step))
+    return {
+      value: 'inside',
+      note: `${describe(step.node)} runs inside the code's own transaction today, and stays there.`,
+    };
   const alone: Move = { calls: [step], places: [{ frame: step.frame, node: deferredExpression(state, step) }] };
   const note = freedom.canDeferAlone && freedom.guarded === undefined ? justifyMove(state, alone) : null;
   if (note !== null) return { value: 'after', note };
@@ -74,6 +81,32 @@ export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: 
     value: 'inside',
     note: `${describe(step.node)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`,
   };
+}
+
+/** True if a call precedes the commit and the sends today, and the scope adds no work whose failure would roll back after it. */
+function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
+  const writes = writesBefore(state, step);
+  const [first] = writes;
+  if (first === undefined || state.kind === 'subscriber' || flowOf(step, true).isUnawaited) return false;
+  const later = state.steps.slice(state.steps.indexOf(step));
+  const { publishes } = indexOf(state.steps);
+  return (
+    findPublishBefore(state, step) === undefined &&
+    !publishes.all.some((publish) => sharesLoop(publish, step)) &&
+    // A write that bypasses the transaction is committed by then today.
+    state.findings.every((finding) => finding.writes.every(({ transaction }) => transaction !== null)) &&
+    writes.every((write) => isUndoneWith(state, write, step)) &&
+    later.every(
+      (each) =>
+        each.kind === 'await' ||
+        (each.kind === 'query' && each.action === 'rollback') ||
+        isUndoneWith(state, first, each) ||
+        (each.kind === 'publish' && mainEffectOf(state.code, step) !== 'payment') ||
+        (each.kind === 'throw' && isInFailurePath(each)),
+    ) &&
+    // Each round of a loop around the transaction commits by itself today.
+    !indexOf(state.steps).controls.all.some((control) => sharesLoop(control, step))
+  );
 }
 
 /** Yields ever larger blocks around a call: with the uses of its result, its `try` or `if`, and the call that runs its callback. */
@@ -265,7 +298,9 @@ function isHarmlessRead(state: PlanState, step: ExternalStep): boolean {
     levelsOf(step)
       .flatMap(ancestorsOf)
       .some((node) => ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node));
-  if (!effects.every(isReadEffect) || polls) return false;
+  // A helper may keep in a cache what it has requested.
+  const cachesRequest = effects.includes('cache-read') && effects.includes('http-get');
+  if (!effects.every((each) => isReadEffect(each) || (cachesRequest && each === 'cache-write')) || polls) return false;
   if (effects.includes('cache-read') && followsDeferredClear(state, step)) return false;
   return (
     !effects.includes('http-get') ||
@@ -296,6 +331,7 @@ function followsDeferredClear({ steps }: PlanState, step: Step): boolean {
 
 /** True if a request is given something that a write was given or has returned, so that it may ask another service for that row. */
 function sharesValue(write: Step, request: Step): boolean {
+  if (variablesOf(request.node).size === 0 && !/\b(?:this|arguments)\b/.test(request.node.getText())) return false;
   const common = levelsOf(request).find(({ frame }) => nodeIn(write, frame) !== null);
   const written = common === undefined ? null : nodeIn(write, common.frame);
   if (common === undefined || written === null) return true;

@@ -7,14 +7,7 @@ import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background
 import { flowOf, type Flow } from '../trace/flow.js';
 import { parameterOf } from '../trace/function-values.js';
 import { confirmQuery } from '../trace/inferred-queries.js';
-import {
-  callQuestionId,
-  canCommitSoFar,
-  followsWrite,
-  handlerQuestionId,
-  publishesAfter,
-  type PlanState,
-} from './plan-state.js';
+import { canCommitSoFar, followsWrite, handlerQuestionId, publishesAfter, type PlanState } from './plan-state.js';
 import {
   ancestorsOf,
   describe,
@@ -34,14 +27,13 @@ import {
 import { hasExit, useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 import { checkBypass } from './bypassing-writes.js';
-import { isAwaitedFromField, isUnaffectedRead, WAIT } from './unawaited-work.js';
+import { decideWait, isAwaitedFromField, isUnaffectedRead } from './unawaited-work.js';
 import {
   FAIL,
   KEEP_WITHOUT_EVENT,
   failureQuestion,
   failureText,
   tableLockQuestion,
-  unawaitedText,
 } from '../../engine/questions/errors.js';
 
 /** Puts every query of the span into the transaction. Returns whether the scope needs savepoints. */
@@ -180,13 +172,9 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
         `${describe(builder)} goes on building the query that ${describe(step.node)} returns. Give the two uses a function each.`,
       );
   }
-  for (const { node, callback } of detached) {
-    verdict.ask(
-      callQuestionId(state, 'unawaited', node, [WAIT]),
-      unawaitedText({ call: describe(node), isDiscarded: useOf(node).kind === 'discarded' }),
-      [WAIT],
-    );
-    edits.wrap(callback ?? node, 'waitFor');
+  for (const work of detached) {
+    decideWait(state, work);
+    edits.wrap(work.callback ?? work.node, 'waitFor');
   }
 }
 

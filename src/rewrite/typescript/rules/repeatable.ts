@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAssignment, isInside, unwrap } from '../../../editing/ast.js';
+import { findIn, isAssignment, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import type { Code } from '../trace/code.js';
@@ -12,7 +12,11 @@ import type { PlanState } from './plan-state.js';
 
 const PURE_FUNCTIONS =
   /^(?:JSON\.\w+|Math\.\w+|Object\.(?:keys|values|entries|fromEntries)|Array\.(?:isArray|from)|Promise\.(?:all|resolve)|Buffer\.from|Date\.now|String|Number|Boolean|BigInt|parseInt|parseFloat|pLimit|(?:crypto\.)?randomUUID)$/;
-const PURE_METHODS = /^(?:map|flatMap|filter|some|every|includes|join|split|slice|concat|trim|to[A-Z]\w*|getTime)$/;
+const PURE_METHODS =
+  /^(?:map|flatMap|filter|some|every|includes|join|split|slice|concat|trim|to[A-Z]\w*|getTime|indexOf|startsWith|endsWith|substring|replace(?:All)?|pad(?:Start|End)|flat|has|hasOwnProperty|equals)$/;
+/** These do only what their callback does. */
+const ITERATORS = /^(?:forEach|find|findIndex|reduce)$/;
+const PURE_PACKAGES = /^(?:uuid|nanoid|ulid|date-fns|dayjs|luxon|bson|slugify|http-errors)$/;
 /** Packages that only build parts of a query. */
 const BUILDERS = /^(?:drizzle-orm|kysely|typeorm|sequelize|knex|mongodb|mongoose)\b/;
 /** Calls that an instance of Sequelize or a document of Mongoose does not have, or that do not look at its state. */
@@ -45,9 +49,11 @@ export function isRepeatable(state: PlanState): boolean {
   const hasEffect = (roots: readonly ts.Node[], depth: number): boolean => {
     const isEffect = (node: ts.Node): boolean => {
       const target = assignedBy(node);
-      if (target !== null) return !isLocal(target, roots);
+      if (target !== null) return !isLocal(target, roots) && !isOfNewObject(target, roots);
       if (ts.isNewExpression(node))
-        return !/^(?:Date|Map|Set|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(node.expression.getText());
+        return !/^(?:Date|Map|Set|URL|RegExp|(?:\w+\.)*ObjectId|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(
+          node.expression.getText(),
+        );
       if (!ts.isCallExpression(node) || known.has(node) || isLogging(node) || findChain(code, node) !== null)
         return false;
       if (code.generatedName(node) !== null) return false;
@@ -55,7 +61,14 @@ export function isRepeatable(state: PlanState): boolean {
       if (functions.length > 0) return depth >= MAX_DEPTH || functions.some((fn) => hasEffect([fn], depth + 1));
       const callee = code.resolved(node)?.callee;
       if (callee?.kind === 'external')
-        return !BUILDERS.test(callee.module) && !PURE_FUNCTIONS.test(node.expression.getText());
+        return (
+          !BUILDERS.test(callee.module) &&
+          !PURE_PACKAGES.test(callee.module) &&
+          !(/^(?:@nestjs\/)?config$/.test(callee.module) && methodOf(node).startsWith('get')) &&
+          !PURE_FUNCTIONS.test(node.expression.getText())
+        );
+      if (ITERATORS.test(methodOf(node))) return !node.arguments.slice(0, 1).some(isFunctionNode);
+      if (/^(?:push|add|set|get|sort)$/.test(methodOf(node))) return !isOfNewObject(node.expression, roots);
       return !PURE_FUNCTIONS.test(node.expression.getText()) && !PURE_METHODS.test(methodOf(node));
     };
     return roots.some((root) => findIn(root, isEffect) !== undefined);
@@ -92,4 +105,16 @@ function isLocal(target: ts.Expression, roots: readonly ts.Node[]): boolean {
   const name = unwrap(target);
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
   return declaration !== null && roots.some((root) => isInside(declaration, root));
+}
+
+/** Whether a member belongs to a list or an object that each run makes anew. */
+function isOfNewObject(member: ts.Expression, roots: readonly ts.Node[]): boolean {
+  if (!ts.isPropertyAccessExpression(member) && !ts.isElementAccessExpression(member)) return false;
+  const variable = isLocal(member.expression, roots) ? findVariable(member, member.expression.getText()) : null;
+  if (variable?.initializer === undefined || !ts.isVariableDeclaration(variable)) return false;
+  const made = unwrap(variable.initializer);
+  return (
+    (variable.parent.flags & ts.NodeFlags.Const) !== 0 &&
+    (ts.isArrayLiteralExpression(made) || ts.isObjectLiteralExpression(made) || ts.isNewExpression(made))
+  );
 }

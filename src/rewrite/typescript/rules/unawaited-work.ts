@@ -14,6 +14,7 @@ import {
   isWrite,
   levelsOf,
   rangeOf,
+  sharesLoop,
   type ExternalStep,
   type Level,
   type QueryStep,
@@ -26,9 +27,34 @@ import { callQuestionId, type PlanState } from './plan-state.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 import { waitChoice } from '../../engine/questions/calls.js';
+import { unawaitedText } from '../../engine/questions/errors.js';
 import { findGuards } from './guarded-calls.js';
 
 export const WAIT = waitChoice;
+
+/** Asks whether the handler may wait for work, unless that only reads for its message and catches its own errors. */
+export function decideWait(state: PlanState, work: Level): void {
+  const { code, steps, verdict } = state;
+  const call = describe(work.node);
+  const { kind, node } = useOf(work.node);
+  const question = {
+    id: callQuestionId(state, 'unawaited', work.node, [WAIT]),
+    text: unawaitedText({ call, isDiscarded: kind === 'discarded' }),
+    choices: [WAIT],
+  } as const;
+  const inner = steps.filter((step) => isUnder(step, work));
+  const isCaught = (step: Step): boolean =>
+    flowOf(step, true).swallowers.some((each) => isUnder(each, { ...work, node }));
+  const isBrief = (step: Step): boolean =>
+    isQuery(step) ? step.action === 'read' && !sharesLoop(step, step) && isCaught(step) : step.kind !== 'external';
+  if (code.isJoined && inner.some(isPublish) && inner.every(isBrief))
+    verdict.assume(
+      question,
+      WAIT.value,
+      `The handler now waits for the reads of ${call}, so that its message commits with the write.`,
+    );
+  else verdict.decide(question);
+}
 
 /** Returns the background work that depends on a variable or a lookup that cannot follow the commit. The scope has to wait for it. */
 export function findUndeferrable(state: PlanState): readonly ts.Node[] {

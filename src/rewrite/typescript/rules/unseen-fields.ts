@@ -9,13 +9,13 @@ import { describe, type Frame } from '../trace/trace.js';
 
 const MAX_DEPTH = 12;
 
-/** Returns a note for each message that cannot be checked for secrets, because the source does not list its fields. */
+/** Returns one note for the messages that cannot be checked for secrets, because the source does not list their fields. */
 export function unseenFieldNotes(code: Code, findings: readonly Finding[]): readonly string[] {
-  const notes = findings.flatMap(({ publish }) => {
+  const calls = findings.flatMap(({ publish }) => {
     const call = code.callAt((publish.path[0] ?? publish).span);
-    return call === null || showsFields(code, publish) ? [] : describeUnseenFields(`the message of ${describe(call)}`);
+    return call === null || showsFields(code, publish) ? [] : describe(call);
   });
-  return [...new Set(notes)];
+  return calls.length === 0 ? [] : [describeUnseenFields(`the message of ${[...new Set(calls)].join(' or of ')}`)];
 }
 
 function showsFields(code: Code, publish: Publish): boolean {

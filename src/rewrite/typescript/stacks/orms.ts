@@ -43,7 +43,7 @@ const sequelize: OrmRewriter = {
   roots: /^(?:Model|Sequelize)$/,
   sessions: /^Transaction$/,
   reads:
-    /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!DataValue|Attributes|TableName|Dialect)[A-Z])/,
+    /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!OwnProperty|Time$|DataValue|Attributes|TableName|Dialect)[A-Z])/,
   modelMethods:
     /^(?:find(?:All|One|ByPk|AndCountAll|OrCreate)|count|create|bulkCreate|upsert|update|destroy|restore|save|reload|(?:in|de)crement)$/,
   local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,

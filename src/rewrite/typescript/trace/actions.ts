@@ -5,8 +5,8 @@ import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../.
 import { outlineOf } from '../../../editing/outline.js';
 import { callbackKind } from './callbacks.js';
 import { oncePerView } from './code.js';
-import { externalRole, isAssertion, isInProcess, methodOf } from './external-calls.js';
-import { findPackage } from './outside-effects.js';
+import { externalRole, isAssertion, isInProcess, isListValue, methodOf } from './external-calls.js';
+import { effectOfCall, findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
 import { otherDecoratorsOf } from './scope-decorator.js';
@@ -60,7 +60,10 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     return hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null ? { index, written } : [];
   });
   const role = externalRole(node, call);
-  const isLocal = role === 'other' && call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '');
+  const isLocal =
+    role === 'other' &&
+    ((call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '')) ||
+      (!hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown'));
   return { asserts: isAssertion(node), usual: isLocal ? null : role, hasEffects, runnable };
 });
 

@@ -1,7 +1,7 @@
 import { inProcessPackages, setUpMethods } from '../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isAsync, unwrap } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAsync, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import { levelsOf, type ExternalStep, type Frame } from './trace.js';
@@ -9,13 +9,16 @@ import { isContinuation, useOf } from './uses.js';
 import { assignedTo } from '../../../editing/outline.js';
 
 const GLOBALS =
-  /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clearTimeout|resolve|reject|require|super)\b/;
+  /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clear(?:Timeout|Interval|Immediate)|isFinite|atob|btoa|performance|resolve|reject|require|super)\b/;
 const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.nextTick)$/;
 /** Methods of built-in objects that are called for their effect on the object. */
 const MUTATORS =
-  /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
+  /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Milliseconds|Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
 const TELEMETRY =
   /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
+/** Methods of meters, tracers and error reporters, whatever they are called on. */
+const MEASURING =
+  /^(?:inc|dec|observe|startTimer|timing|gauge|histogram|putMetric|setAttributes?|setTags?|recordException|addBreadcrumb|capture(?:Exception|Error|Message))$/;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
 const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
@@ -26,6 +29,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const text = node.expression.getText();
   const method = methodOf(node);
   const callee = call?.callee ?? { kind: 'unknown' as const, text };
+  if (isTimeLimit(node) || (method === 'abort' && isTimeLimit(enclosingFunction(node)?.parent ?? node))) return null;
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
@@ -42,13 +46,14 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
   if (kind === 'value' && !isStarted)
     return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
-  if (isSetUp(node)) return null;
+  if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
   if (isUpkeep) return 'broker';
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
-  const readsBody = /^(?:json|text)$/.test(method) && node.arguments.length === 0;
+  const readsBody = /^(?:json|text|arrayBuffer|blob)$/.test(method) && node.arguments.length === 0;
   // The owner is asked about the request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
+  if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
   const isOfIterator = method === 'next' && text !== method;
   if ((ANSWER_METHODS.test(method) && !isOfIterator) || (isResponse && kind !== 'awaited' && !readsBody))
     return 'answer';
@@ -56,6 +61,11 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** The timer that aborts a slow request does nothing by itself. */
+function isTimeLimit(node: ts.Node): boolean {
+  return /^setTimeout\(\s*\(\) => [{\s]*\w+\.abort\(\)[;\s}]*,/.test(node.getText());
 }
 
 /** True if a call only makes or configures a client. In a promise's executor, a listener is how the code waits. */
@@ -87,6 +97,33 @@ function isAwaitedLater({ parent }: ts.CallExpression): boolean {
   );
 }
 
+/** Whether a callback returns a call's result to a list's method that takes it as a value, and not as a promise. */
+export function isListValue(call: ts.Node): boolean {
+  const fn = enclosingFunction(call);
+  const own = useOf(call);
+  if (fn === null || isAsync(fn) || own.kind !== 'returned' || own.isStarted) return false;
+  const host = fn.parent;
+  if (!ts.isCallExpression(host)) return false;
+  const { kind, isStarted } = useOf(host);
+  if (isStarted || kind === 'awaited') return false;
+  if (/^(?:filter|find(?:Last)?(?:Index)?|some|every|sort|(?:sort|group|key|uniq)By)$/.test(methodOf(host)))
+    return true;
+  const mayAwaitList = (node: ts.Node): boolean =>
+    node.end >= host.end &&
+    (node.kind === ts.SyntaxKind.AwaitKeyword ||
+      (ts.isAwaitExpression(node) && !ts.isCallExpression(node.expression)) ||
+      (ts.isCallExpression(node) && /^(?:all|allSettled|race|any)$/.test(methodOf(node))));
+  // A client in a field or an import may start work for each element.
+  const root = findVariable(call, /^[\w$]*/.exec(call.getText())?.[0] ?? '');
+  const isOnClient = /^[\w$]+\./.test(call.getText()) && (root === null || enclosingFunction(root) !== fn);
+  return (
+    /^(?:map|flatMap)$/.test(methodOf(host)) &&
+    !isOnClient &&
+    (kind === 'value' || isListValue(host)) &&
+    findIn(enclosingFunction(host) ?? host, mayAwaitList) === undefined
+  );
+}
+
 /** An HTTP client sends its request wherever the promise goes. A chain counts at its last call. */
 function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boolean {
   return (
@@ -99,8 +136,11 @@ function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boo
 
 /** In `const response = await client.get()`, that is no response to this request. */
 function isAwaitedResult(call: ts.CallExpression): boolean {
-  const initializer = findVariable(call, /^\w*/.exec(call.getText())?.[0] ?? '')?.initializer;
-  return initializer !== undefined && ts.isAwaitExpression(unwrap(initializer));
+  const name = /^\w*/.exec(call.getText())?.[0] ?? '';
+  const variable = findVariable(call, name);
+  if (variable === null || ts.isParameter(variable)) return false;
+  const values = variable.initializer === undefined ? assignedTo(call.getSourceFile(), name) : [variable.initializer];
+  return values.length > 0 && values.every((value) => ts.isAwaitExpression(unwrap(value)));
 }
 
 /** Packages that can return what they are given, or a function around it. */
@@ -165,7 +205,7 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
   const fn = enclosingFunction(node);
   if (fn?.type !== undefined && !isAsync(fn) && !/Promise|Observable|any/.test(fn.type.getText())) return false;
   const isBuiltIn =
-    /^(?:to\w+|map|filter|find\w*|reduce|some|every|includes|join|split|slice|concat|trim\w*|replace\w*|flat\w*|sort|has|keys|values|entries|startsWith|endsWith|test|match|pad\w+|substring|getTime)$/;
+    /^(?:to\w+|map|filter|find\w*|reduce|some|every|includes|join|split|slice|concat|trim\w*|replace\w*|flat\w*|sort|has|keys|values|entries|startsWith|endsWith|test|match|pad\w+|substring|getTime|indexOf|at|charAt|valueOf|hasOwnProperty|localeCompare|equals|format|isSame|isBefore|isAfter)$/;
   const isOnField = /^this\.\w+\.\w+$/.test(node.expression.getText());
   return !isBuiltIn.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
 }
@@ -174,10 +214,25 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
 export function isLogging(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return false;
-  const receiver = unwrap(callee.expression);
-  const last = ts.isPropertyAccessExpression(receiver) ? receiver.name.text : receiver.getText();
+  if (
+    !/^(?:log|info|debug|verbose|trace|warn(?:ing)?|error|fatal|silly|http|notice|crit(?:ical)?)$/.test(
+      callee.name.text,
+    )
+  )
+    return false;
+  const name = loggerNameOf(callee.expression);
+  // A service that the code waits for may keep an audit log elsewhere.
   return (
-    /^(?:console|_?log|.*[lL]ogger)$/.test(last) &&
-    /^(?:log|info|debug|verbose|trace|warn|error|fatal)$/.test(callee.name.text)
+    /^(?:console|_?log|.*[lL]ogger)$/.test(name) ||
+    (/^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name) &&
+      useOf(call).kind !== 'awaited')
   );
+}
+
+/** Returns `logger` for `this.logger.child(…)`, and `getLogger` for `getLogger()`. */
+function loggerNameOf(written: ts.Expression): string {
+  const node = unwrap(written);
+  if (ts.isCallExpression(node)) return loggerNameOf(node.expression);
+  if (!ts.isPropertyAccessExpression(node)) return node.getText();
+  return /^(?:child|getInstance)$/.test(node.name.text) ? loggerNameOf(node.expression) : node.name.text;
 }

@@ -50,8 +50,10 @@ export function isRow(code: Code, value: ts.Node): boolean {
       : undefined;
   if (type !== undefined && findModelClasses(code, null).has(type)) return true;
   const isLoad = (end: ts.Node): boolean =>
-    ts.isCallExpression(end) && /^find(?:All|One|ByPk|ById)?$/.test(methodOf(end)) && findChain(code, end) !== null;
-  const ends = endsOf(code, iteratedBy(value) ?? value);
+    ts.isCallExpression(end) &&
+    /^(?:find(?:All|One|ByPk|ById)?|exec)$/.test(methodOf(end)) &&
+    findChain(code, end) !== null;
+  const ends = endsOf(code, ts.isElementAccessExpression(value) ? value.expression : (iteratedBy(value) ?? value));
   return ends.length > 0 && ends.every(isLoad);
 }
 

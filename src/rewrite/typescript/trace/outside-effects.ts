@@ -55,7 +55,9 @@ export function startsWork(code: Code, step: ExternalStep): boolean {
 
 export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
   if (!ts.isCallExpression(node)) return 'unknown';
-  const module = findPackage(code, node, 0) ?? '';
+  const own = findPackage(code, node) ?? '';
+  // All clients of AWS share these types, so the command tells the service.
+  const module = own.startsWith('@smithy/') ? (findPackage(code, node.arguments[0] ?? node) ?? own) : own;
   const names = namesOf(code, node, module);
   const client = outsideClients.find(({ packages }) => packages.test(module));
   const [, effect] = client?.methods.find(([pattern]) => names.some((name) => pattern.test(name))) ?? [];
@@ -86,6 +88,8 @@ function namesOf(code: Code, call: ts.CallExpression, module: string): readonly 
     return first?.length === 1 ? first.filter(ts.isNewExpression).map(({ expression }) => expression.getText()) : [];
   if (method === 'fetch')
     return [(options?.every(isGetOptions) ?? !call.getText().includes('Request')) ? 'get' : method];
+  const isGetByOptions = options === undefined && first !== undefined && first.length > 0 && first.every(isGetOptions);
+  if (/^(?:axios|request)$/.test(method) && /axios$/.test(module) && isGetByOptions) return ['get'];
   const inner = ts.isPropertyAccessExpression(call.expression) ? unwrap(call.expression.expression) : call.expression;
   if (/^(?:json|text|pipe)$/.test(method) && ts.isCallExpression(inner)) return namesOf(code, inner, module);
   return [/\bmessages\s*\.create$/.test(call.expression.getText()) ? 'messages.create' : method];
@@ -94,6 +98,7 @@ function namesOf(code: Code, call: ts.CallExpression, module: string): readonly 
 function isGetOptions(options: ts.Node): boolean {
   return (
     ts.isObjectLiteralExpression(options) &&
+    !/\.method = /.test((enclosingFunction(options) ?? options.getSourceFile()).getText()) &&
     options.properties.every(
       (each) => !ts.isSpreadAssignment(each) && (keyOf(each) !== 'method' || /:\s*['"]get['"]$/i.test(each.getText())),
     )

@@ -7,6 +7,7 @@ import type { StandIn } from '../stacks/stand-ins.js';
 import type { Code } from './code.js';
 import { isLogging, isTelemetry, methodOf } from './external-calls.js';
 import { isFollowed, isNothing, observerOf, onlyReports, settlerOf } from './observers.js';
+import { calledBy } from './origins.js';
 import { fileOf, type Frame, type FrameKind } from './trace.js';
 
 /** What code does with the result of a publish. */
@@ -33,6 +34,8 @@ export interface Held {
   readonly lists: number;
   /** `container`: it is somewhere inside. */
   readonly as: 'answer' | 'observable' | 'container';
+  /** It is a field of a container, and so may be the answer itself. */
+  readonly isField?: boolean;
 }
 
 export const ANSWER: Held = { lists: 0, as: 'answer' };
@@ -69,7 +72,7 @@ export class ResultWalk {
   follow(node: ts.Node, at: Frame, held: Held): void {
     const { parent } = node;
     const seen = getOrMake(this.seen, node, () => new Set<string>());
-    const key = `${held.as} ${held.lists} ${at.site?.end ?? ''}`;
+    const key = `${held.as} ${held.lists} ${held.isField === true} ${at.site?.end ?? ''}`;
     if (seen.has(key) || isDropped(node)) return;
     seen.add(key);
     if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.escape(node);
@@ -99,7 +102,7 @@ export class ResultWalk {
     if (ts.isIdentifier(name))
       return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
     for (const element of [...name.elements].filter(ts.isBindingElement)) {
-      if (element.dotDotDotToken || held.as === 'container') this.bind(element, at, CONTAINER);
+      if (element.dotDotDotToken || held.as === 'container') this.bind(element, at, { ...CONTAINER, isField: true });
       else if (ts.isObjectBindingPattern(name))
         this.read((element.propertyName ?? element.name).getText(), element, at, held);
       else if (held.lists === 0) this.need(element);
@@ -234,8 +237,9 @@ export class ResultWalk {
     const { kind, fields } = this.standIn;
     if (held.lists > 0) return name === 'length' ? undefined : this.need(field);
     if (held.as === 'container') {
-      this.escape(field);
-      return this.follow(field, at, held);
+      const mayThrow = held.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
+      if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.escape(field);
+      return this.follow(field, at, { ...held, isField: true });
     }
     if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.need(field);
     if (isSafelyLogged(field)) return this.log();
@@ -256,6 +260,31 @@ export class ResultWalk {
   private need(node: ts.Node): void {
     this.uses.needs.push(node);
   }
+}
+
+/** Whether a statement only logs, perhaps under a condition or through one helper. */
+function isLogStatement(code: Code, node: ts.Node | undefined, isInHelper = false): boolean {
+  if (node === undefined) return false;
+  const logs = (each: ts.Node): boolean => isLogStatement(code, each, isInHelper);
+  if (ts.isBlock(node)) return node.statements.every(logs);
+  if (ts.isIfStatement(node))
+    return (
+      !/\w\(| = /.test(node.expression.getText()) && [node.thenStatement, node.elseStatement ?? []].flat().every(logs)
+    );
+  if (!ts.isExpressionStatement(node) || !ts.isCallExpression(node.expression)) return false;
+  const helpers = isInHelper ? [] : calledBy(code, node.expression).filter(isFunctionNode);
+  return (
+    isLogging(node.expression) || (helpers.length > 0 && helpers.every(({ body }) => isLogStatement(code, body, true)))
+  );
+}
+
+/** Whether a value goes into a variable that only log lines read. */
+export function isOnlyLogged({ parent }: ts.Node): boolean {
+  return (
+    ts.isVariableDeclaration(parent) &&
+    ts.isIdentifier(parent.name) &&
+    referencesOf(parent, parent.name.text).every(isInLog)
+  );
 }
 
 function elementOf(held: Held): Held {

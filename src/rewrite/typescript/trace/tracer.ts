@@ -7,13 +7,13 @@ import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents, leadsTo } from './background.js';
 import { awaitedCallback, callbackKind, fillsOwnList } from './callbacks.js';
 import { Code } from './code.js';
-import { answersCaller, isSetUp, methodOf } from './external-calls.js';
+import { answersCaller, isListValue, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
 import { isForEach } from './flow.js';
 import { calledBy } from './origins.js';
-import { isOnOwnData } from './outside-effects.js';
+import { effectsOf, isOnOwnData } from './outside-effects.js';
 import { followArgument } from './passed-promises.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
@@ -342,7 +342,10 @@ export class Tracer {
       (step.kind !== 'external' ||
         (!isAsync(step.frame.fn) &&
           (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isOnOwnData(this.code, step))));
-    if (kind === 'value' && !isStarted && inner.every(isPlainValue))
+    const isKnown = (step: Step): boolean =>
+      step.kind === 'external' && effectsOf(this.code, step).some((each) => each !== 'unknown');
+    const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));
+    if (isValue && inner.every(isPlainValue))
       return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
     const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
     const role = isUpkeep
