@@ -219,7 +219,10 @@ function guardStage(findings: HandlerFindings, to: RewriteStage): void {
     return;
   }
   if (stage !== 'legacy')
-    refuse('already-there', `'${handler.name}' (${handler.file}:${handler.line}) stores its event already.`);
+    refuse(
+      'already-there',
+      `'${handler.name}' (${handler.file}:${handler.line}) stores its event already. To change an answer or a default, take the rewrite back with '--undo' and run it again.`,
+    );
 }
 
 /** What carries the event must be something that a relay can hand it to. */

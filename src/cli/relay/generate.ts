@@ -262,7 +262,9 @@ function stepsFor({
   return [
     ...(isEmpty ? ['say in routes.ts where each type of message goes'] : []),
     ...(build === null ? [] : [build]),
-    ...(missing.length > 0 ? [`add what the relay works with to the dependencies: ${missing.join(', ')}`] : []),
+    ...(missing.length > 0
+      ? [`before the next build, add what the relay imports to the dependencies: ${missing.join(', ')}`]
+      : []),
     ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
     ...(appModule === null
       ? []

@@ -86,7 +86,10 @@ function assertAnswersFit(
 function noteUnused(given: Answers, prepared: Prepared): Prepared {
   const notes = Object.entries(given)
     .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
-    .map(([id, value]) => `Answer ${id}=${value} was not used: this rewrite does not offer that choice.`);
+    .map(
+      ([id, value]) =>
+        `Answer ${id}=${value} was not used: this rewrite has no such id, or does not offer that choice for it. Check it against the defaults taken.`,
+    );
   return { ...prepared, followUps: [...prepared.followUps, ...notes] };
 }
 

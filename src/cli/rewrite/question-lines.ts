@@ -5,6 +5,9 @@ import { isRisk, listRisks, riskLines } from '../../rewrite/engine/risks.js';
 export const IF_NONE_FITS =
   "If no choice is true, leave the question unanswered and change the handler by hand. 'outboxify explain <kind>' gives an example.";
 
+const IF_TOO_RISKY =
+  "To say no, leave it unanswered and change the handler by hand. 'outboxify explain <kind>' gives an example.";
+
 /** Returns what the terminal shows of one rewrite's questions and risks. */
 export function decisionLines(questions: readonly Question[] = []): readonly string[] {
   if (questions.length === 0) return [];
@@ -12,7 +15,7 @@ export function decisionLines(questions: readonly Question[] = []): readonly str
   return [
     ...questions.filter((each) => !isRisk(each)).flatMap(questionLines),
     ...(risks === undefined ? [] : riskListLines(risks, 'this rewrite')),
-    IF_NONE_FITS,
+    questions.every(isRisk) ? IF_TOO_RISKY : IF_NONE_FITS,
   ];
 }
 

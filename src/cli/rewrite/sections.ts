@@ -29,6 +29,9 @@ export function eventLabel({ publish }: Finding): string {
 const GAINS_ID =
   "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
 
+const NEEDS_QUEUE =
+  "If no queue is bound for the event, RabbitMQ dropped it silently, whereas the relay retries it and then marks its row as failed. To go on dropping it, set 'options: { mandatory: false }' in its route.";
+
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
   const events = [...new Set(findings.map(eventLabel))].map(quote).join(', ');
@@ -52,6 +55,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
       : {
           changes: [
             `${handler} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
+            ...(findings.some(({ publish }) => /amqp|golevelup/.test(publish.bus)) ? [NEEDS_QUEUE] : []),
           ],
           first: [`The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`, everyInbox],
           back: 'The handler then publishes directly again, and the inboxes drop the duplicates.',
@@ -60,7 +64,8 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     {
       title: 'What could be lost',
       lines: [...new Set(findings.map((finding) => risk(finding, quote)))],
-      block: findings.flatMap(({ witness }, index) => [
+      // The steps describe the code without its scope.
+      block: (to === 'dual-publish' ? findings : []).flatMap(({ witness }, index) => [
         ...(index === 0 ? [] : ['']),
         ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
       ]),
@@ -168,7 +173,11 @@ type Topic = 'change' | 'default' | 'answer' | 'deploy';
 
 function topicOf(note: string): Topic {
   if (note.startsWith(DEFAULT)) return 'default';
-  return note.startsWith('Answer ') ? 'answer' : note.startsWith('Before this goes live') ? 'deploy' : 'change';
+  return note.startsWith('Answer ')
+    ? 'answer'
+    : /^(?:Before this goes live|Rebuild ')/.test(note)
+      ? 'deploy'
+      : 'change';
 }
 
 /** These sentences hold names from the project, so every word that Markdown or a forge would act on is quoted. */

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { isAsRecorded } from '../../editing/same-code.js';
+import { isAsRecorded, isSameCode } from '../../editing/same-code.js';
 import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { hasOutboxCheck } from '../../templates/checks.js';
@@ -21,6 +21,7 @@ import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '
 import { renderSymfonyAgain } from '../../templates/symfony/place.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -112,7 +113,9 @@ export function olderServices(project: Project): readonly string[] {
             base !== undefined &&
             /\.(?:[jt]s|php)$/.test(file) &&
             !isWhitelist(file) &&
-            !isAsRecorded(file, base, content)
+            !isAsRecorded(file, base, content) &&
+            // A checksum does not survive every formatter.
+            !(isRuntimeFile(service, file) && isSameCode(file, project.workspace.read(file) ?? '', content))
           );
         })
       );

@@ -12,7 +12,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
   Object.entries({
     external: {
       choices: ['after', 'inside', 'commit-before'],
-      about: 'A call between a write and its publish reaches outside the process, where a rollback cannot undo it.',
+      about:
+        "A call between a write and its publish reaches outside the process, where a rollback cannot undo it. 'after' runs it after the commit. 'inside' leaves it in the transaction, which keeps its rows locked meanwhile. 'commit-before' commits the earlier writes first, as the legacy code does.",
       example: [
         'await orders.insert(order);',
         'await payments.charge(order); // A retry after a rollback charges again.',
