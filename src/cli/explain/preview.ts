@@ -204,7 +204,9 @@ async function expectSetUp(
     const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
     const [request] = hasSchema ? completions({ workspace, config, service, role, tool: null, database: null }) : [];
     const plan = request && planMigration({ ...request, name: null, now: Date.now(), live: null, isConcurrent: false });
-    return [...planCompiler(workspace, service).refusals, ...(plan?.refusals ?? [])];
+    // A file in the way only needs another 'outbox' folder, and says nothing about the handler.
+    const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];
+    return [...planCompiler(workspace, service).refusals, ...ofSchema];
   });
 }
 
