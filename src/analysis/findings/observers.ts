@@ -1,4 +1,4 @@
-import { observers } from '../../adapters/observers.js';
+import { observers } from '../../adapters/harmless.js';
 import type { FunctionRef } from '../../core/finding.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
