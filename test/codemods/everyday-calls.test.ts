@@ -129,6 +129,7 @@ it("leaves a call in the code's own transaction, unless the scope changes what f
   const own = (body) => `await db.transaction(async (trx) => { await trx('loans').insert({ id }); ${body} });`;
   const cases = [
     ['publishInside', own(`${call} ${add}`), ''],
+    ['upload', own(`await new unknown.Upload(id).done(); ${add}`), ''],
     ['publishAfter', `${own(call)} ${add}`, ''],
     ['publishBefore', own(`${add} ${call} ${add}`), 'external'],
     ['writeBefore', `await db('books').insert({ id }); ${own(call)} ${add}`, 'external'],

@@ -54,8 +54,11 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   // The owner is asked about the request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
-  const isOfIterator = method === 'next' && text !== method;
-  if ((ANSWER_METHODS.test(method) && !isOfIterator) || (isResponse && kind !== 'awaited' && !readsBody))
+  const isIteratorOrUpload =
+    text !== method &&
+    (method === 'next' ||
+      (method === 'done' && /upload|lib-storage/i.test(callee.kind === 'external' ? callee.module + text : text)));
+  if ((ANSWER_METHODS.test(method) && !isIteratorOrUpload) || (isResponse && kind !== 'awaited' && !readsBody))
     return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
   if (VALIDATION.test(method)) return null;
