@@ -2,7 +2,7 @@
 //   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--plain] [--defaults] [--out <folder>]
 // `--count` is per ORM. The pool is joined, unless `--enlist` has each query enlisted. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
-// `--defaults` generates the shapes of test/oracle/defaults.ts instead. 48 seeds run each of them in each of its rounds.
+// `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -138,7 +138,10 @@ export async function compare(
   const responses = statements
     .flatMap((each) => (each.kind === 'try' && each.response) || [])
     .flatMap((each) => ('id' in each ? each.id : []));
-  const hasRace = statements.some((each) => each.kind === 'publish' && !each.isAwaited);
+  const hasRace = statements.some(
+    (each) =>
+      (each.kind === 'publish' && !each.isAwaited) || (each.kind === 'default' && each.shape === 'unawaited-publish'),
+  );
   // PostgreSQL rolled such a transaction back without an error. A rewrite may report it.
   const swallowsInTransaction = statements.some(
     (each) =>

@@ -16,6 +16,9 @@ export const defaultShapes = [
   'throw',
   'caught-error',
   'update-of-no-row',
+  'call-in-own-transaction',
+  'unawaited-publish',
+  'client-guard',
 ] as const;
 
 export type DefaultShape = (typeof defaultShapes)[number];
@@ -44,8 +47,9 @@ export function withDefaults(program: Program): Program {
           [shaped(pick(...defaultShapes))],
           [shaped('throw')],
         );
+  const start: Block = shape === 'update-of-no-row' ? [shaped(shape), write()] : [write(), shaped(shape)];
   const work: Block = [
-    ...(shape === 'update-of-no-row' ? [shaped(shape), write()] : [write(), shaped(shape)]),
+    ...(shape === 'call-in-own-transaction' ? [{ kind: 'transaction', isManaged: true, body: start } as const] : start),
     ...other(),
     { kind: 'publish', id: id(), path: pick('direct', 'forwarding'), isAwaited: true, isMutated: false },
   ];
@@ -65,9 +69,10 @@ export function withDefaults(program: Program): Program {
 }
 
 /** Expressions for a statement's label, the row written before it, and its condition; `step` is a name of its own. */
-type Names = Readonly<Record<'step' | 'id' | 'written' | 'condition', string>>;
+type Names = Readonly<Record<'step' | 'id' | 'written' | 'condition' | 'message' | 'client' | 'send', string>>;
 
-export function renderDefault(shape: DefaultShape, { step, id, written, condition }: Names, syntax: OrmSyntax): Shaped {
+export function renderDefault(shape: DefaultShape, names: Names, syntax: OrmSyntax): Shaped {
+  const { step, id, written, condition, message, client, send } = names;
   const mail = `await mailer.sendMail({ to: ${id}, text: ${written} });`;
   const post = `fetch('https://partner.invalid/' + ${id}, { method: 'POST', body: ${written} })`;
   const [mailer, redis] = ['const mailer = createTransport({});', 'const redis = new Redis();'];
@@ -98,6 +103,18 @@ export function renderDefault(shape: DefaultShape, { step, id, written, conditio
       return { text: `${post}.catch((error) => console.error(error));` };
     case 'all-settled':
       return { text: `await Promise.allSettled([${post}]);` };
+    case 'call-in-own-transaction':
+      return { text: `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });` };
+    case 'unawaited-publish':
+      return {
+        top: `async function readAndAnnounce(message) {\nawait ${syntax.count((root) => root)};\nawait ${send};\n}`,
+        text: `readAndAnnounce(${message}).catch((error) => console.error(error));`,
+      };
+    case 'client-guard':
+      return {
+        top: `async function sendIfConnected(message) {\nif (!${client}) return;\nawait ${send};\n}`,
+        text: `await sendIfConnected(${message});`,
+      };
     case 'throw':
     case 'caught-error':
       return { text: `if (${condition}) throw new Error('refused');` };

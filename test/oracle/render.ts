@@ -85,7 +85,19 @@ export function render(program: Program, style: Style): Files {
       case 'default':
         return (
           shaped(
-            renderDefault(each.shape, { step: each.id, id, written: place.written ?? "'seed'", condition }, syntax),
+            renderDefault(
+              each.shape,
+              {
+                step: each.id,
+                id,
+                written: place.written ?? "'seed'",
+                condition,
+                message,
+                client,
+                send: send(client, 'message'),
+              },
+              syntax,
+            ),
           ) ?? ''
         );
       case 'payment':
