@@ -50,6 +50,9 @@ async function trySend(id) {
 async function passOn(id) {
   return await trySend(id);
 }
+async function notify(id, options) {
+  if (options?.atOnce) await unknown.run(id);
+}
 async function announce(id) {
   const shelf = await db('shelves').first();
   await queue.add('lent', { id, shelf });
@@ -76,11 +79,15 @@ const harmless = {
   requestInHelper: 'flag = await findShelf(id);',
   requestByOptions: "flag = await axios({ method: 'GET', url: '/rates' });",
   requestByConfig: "const config = { method: 'get', url: '/rates' };\n  flag = await axios.request(config);",
+  omittedOptions: 'await notify(id);',
+  reassignedList:
+    "flag = flag.map(async (each) => await db('shelves').where(each).first());\n  flag = await Promise.all(flag);",
   body: "let response;\n  response = await fetch('/rates');\n  flag = await response.json();",
 };
 
 /** Code that looks much the same, and the question that it needs. */
 const hazards = {
+  givenOptions: ['await notify(id, flag);', 'external'],
   mappedPromises: ['await Promise.all(flag.map((each) => each.render(id)));', 'external'],
   keptPromises: [
     'const all = flag.map((each) => each.render(id));\n  console.log(all);\n  await Promise.all(all);',
@@ -111,6 +118,7 @@ const publishes = {
     `for (const book of flag) {\n    const tags = book.tags;\n    tags.push(id);\n    ${tag}\n  }\n  ${add}`,
     'deadlock',
   ],
+  ownHook: ['db.addAfterCommitCallback(() => tell(id));', expect.stringContaining('closure')],
   usedOutcome: ["const outcome = await tell(id);\n  if (!outcome.isSent) throw new Error('lost');", 'result'],
 };
 
@@ -140,4 +148,20 @@ it("leaves a call in the code's own transaction, unless the scope changes what f
   const handlers = cases.map(([name, body]) => `exports.${name} = async function ${name}(id) { ${body} };`);
   const { obstacles } = await project(script([head, ...handlers].join('\n'), {}), ['bullmq']);
   expect(await obstacles()).toEqual(Object.fromEntries(cases.map(([name, , kind]) => [name, kind])));
+});
+
+it('sends after a helper has made the topic, and asks nothing about that', async () => {
+  const source = `const kafka = new (require('kafkajs').Kafka)({});
+const producer = kafka.producer();
+const admin = kafka.admin();
+async function ensure(topic) {
+  if (!(await admin.listTopics()).includes(topic)) await admin.createTopics({ topics: [{ topic }] });
+}
+async function tell(id) {
+  await ensure('loans');
+  await producer.send({ topic: 'loans', messages: [{ value: JSON.stringify({ id }) }] });
+}`;
+  const { rewrite, read } = await project(script(source, { lend: 'tell(id).catch(console.error);' }), ['kafkajs']);
+  expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js')).toMatch(/captureCall\([^]*await ensure\('loans'\);\s*await \S*producer/);
 });

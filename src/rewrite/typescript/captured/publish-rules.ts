@@ -3,6 +3,7 @@ import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isLeftAlone } from '../rules/failure-rules.js';
+import { waitedNode } from '../rules/unawaited-work.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/deferral.js';
 import { flowOf, type Flow } from '../trace/flow.js';
@@ -186,7 +187,7 @@ function waitForLateCapture(
       (pause) =>
         !deferred.has(pause) && (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !isOwn(pause))),
     );
-  for (const level of flow.detached.filter(isLate)) edits.wrap(level.callback ?? level.node, 'waitFor');
+  for (const level of flow.detached.filter(isLate)) edits.wrap(waitedNode({ steps }, level), 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))
     verdict.refuse(
       'publish-in-closure',

@@ -1,6 +1,8 @@
 /** The words of the question `external`. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
+import { flowOf } from '../trace/flow.js';
+import { useOf } from '../trace/uses.js';
 import { identifiersIn } from '../../../editing/scope.js';
 import { usesCache } from '../trace/lookups.js';
 import type { PlanState } from './plan-state.js';
@@ -30,12 +32,13 @@ export function afterChoice({ node, frame }: ExternalStep): Choice {
   const shared = identifiersIn(frame.fn).find(
     ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
   );
-  return shared === undefined
-    ? AFTER_COMMIT
-    : {
-        ...AFTER_COMMIT,
-        text: `${AFTER_COMMIT.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
-      };
+  const late =
+    shared === undefined
+      ? ''
+      : ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
+  const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
+  const order = isOvertaken ? ' Its function no longer waits for it, so a later send can overtake it.' : '';
+  return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order };
 }
 
 /** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */

@@ -27,7 +27,7 @@ import {
 import { hasExit, useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 import { checkBypass } from './bypassing-writes.js';
-import { decideWait, isAwaitedFromField, isUnaffectedRead } from './unawaited-work.js';
+import { decideWait, waitedNode, isAwaitedFromField, isUnaffectedRead } from './unawaited-work.js';
 import {
   FAIL,
   KEEP_WITHOUT_EVENT,
@@ -174,7 +174,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   }
   for (const work of detached) {
     decideWait(state, work);
-    edits.wrap(work.callback ?? work.node, 'waitFor');
+    edits.wrap(waitedNode(state, work), 'waitFor');
   }
 }
 

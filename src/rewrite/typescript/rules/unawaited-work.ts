@@ -3,7 +3,7 @@ import { findEventName } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isBesideEvents, isReliedOn } from '../trace/background.js';
-import { flowOf } from '../trace/flow.js';
+import { flowOf, type Detached } from '../trace/flow.js';
 import { rowChangeOf, tablesReadBy, normalize } from '../trace/row-changes.js';
 import {
   describe,
@@ -32,11 +32,24 @@ import { findGuards } from './guarded-calls.js';
 
 export const WAIT = waitChoice;
 
+/**
+ * Returns what `waitFor` wraps. Work that writes nothing is wrapped with its `catch`, so that an error which the handler
+ * survives today does not roll it back.
+ */
+export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached): ts.Node {
+  if (work.callback !== undefined) return work.callback;
+  const node = useOf(work.node).swallowers.findLast(({ pos }) => pos === work.node.pos);
+  if (node === undefined) return work.node;
+  const inner = steps.filter((step) => isUnder(step, { frame: work.frame, node }));
+  return inner.some((step) => (isUnder(step, work) ? isWrite(step) : step.kind !== 'await')) ? work.node : node;
+}
+
 /** Asks whether the handler may wait for work, unless that only reads for its message and catches its own errors. */
-export function decideWait(state: PlanState, work: Level): void {
+export function decideWait(state: PlanState, work: Detached): void {
   const { code, steps, verdict } = state;
   const call = describe(work.node);
-  const { kind, node } = useOf(work.node);
+  const { kind } = useOf(work.node);
+  const node = work.callback === undefined ? waitedNode(state, work) : work.node;
   const question = {
     id: callQuestionId(state, 'unawaited', work.node, [WAIT]),
     text: unawaitedText({ call, isDiscarded: kind === 'discarded' }),

@@ -51,6 +51,10 @@ function constantOf(written: ts.Expression, frame: Frame): Constant {
     const operand = constantOf(node.operand, frame);
     return operand && { value: !operand.value };
   }
+  if (ts.isPropertyAccessChain(node)) {
+    const holder = constantOf(node.expression, frame);
+    return holder?.value === undefined ? holder : null;
+  }
   if (!ts.isBinaryExpression(node)) return argumentFor(node, frame);
   const operator = node.operatorToken.getText();
   const left = constantOf(node.left, frame);

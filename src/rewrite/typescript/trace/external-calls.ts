@@ -10,6 +10,8 @@ import { assignedTo } from '../../../editing/outline.js';
 
 const GLOBALS =
   /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clear(?:Timeout|Interval|Immediate)|isFinite|atob|btoa|performance|resolve|reject|require|super)\b/;
+/** Only a broker's client has these methods, so the type of the receiver need not be known. */
+const BROKER_SET_UP = /^(?:assert(?:Exchange|Queue)|createConfirmChannel|(?:list|create)Topics|fetchTopicMetadata)$/;
 const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.nextTick)$/;
 /** Methods of built-in objects that are called for their effect on the object. */
 const MUTATORS =
@@ -43,7 +45,10 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   const { kind, isStarted } = useOf(node);
-  const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
+  const isUpkeep =
+    BROKER_SET_UP.test(method) ||
+    /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
+    (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
   if (kind === 'value' && !isStarted)
     return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
   if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;

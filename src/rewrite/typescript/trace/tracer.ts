@@ -235,6 +235,10 @@ export class Tracer {
       ? given.flatMap((each) => this.callbacksOf(each, frame))
       : given.map(unwrap).filter(isCallback))
       this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
+    // A project may add methods to its client that keep a callback for later.
+    const isHook = /commit|hook|^(?:on|add|after)/i.test(chain.links.at(-1)?.method ?? '') && reported === null;
+    if (isHook && !isBatch && ts.isCallExpression(chain.node) && this.steps.slice(before).some(isPublish))
+      this.refuseCallback(chain.node);
     // MikroORM flushes at the end of a transaction's callback.
     const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
     if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write', frame });

@@ -56,12 +56,28 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       return use('returned', node);
     else if (ts.isExpressionStatement(parent) || ts.isVoidExpression(parent)) return use('discarded', node);
     else {
-      const later = ts.isVariableDeclaration(parent) ? onlyReference(parent.name, parent) : null;
+      const later = ts.isVariableDeclaration(parent) ? onlyReference(parent.name, parent) : gatheredNext(parent);
       if (later === null || !['awaited', 'returned'].includes(useOf(later).kind)) return use('value', node);
       node = later;
     }
   }
 });
+
+/** For `list = list.map(…)`, returns the `list` in a `Promise.all(list)` that the next statement awaits. */
+function gatheredNext(assignment: ts.Node): ts.Node | null {
+  const { parent: statement } = assignment;
+  if (!ts.isBinaryExpression(assignment) || assignment.operatorToken.kind !== ts.SyntaxKind.EqualsToken) return null;
+  const next = ts.isBlock(statement.parent)
+    ? statement.parent.statements.find(({ pos }) => pos >= statement.end)
+    : undefined;
+  if (next === undefined || !(ts.isExpressionStatement(next) || ts.isVariableStatement(next))) return null;
+  const gathering = `Promise.all(${assignment.left.getText()})`;
+  return (
+    identifiersIn(next).find(
+      (name) => name.parent.getText() === gathering && enclosingFunction(name) === enclosingFunction(next),
+    ) ?? null
+  );
+}
 
 /** `for await (… of node)` and `yield* node` wait for each step of a generator. */
 function isIterated(node: ts.Node): boolean {
