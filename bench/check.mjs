@@ -2,10 +2,10 @@
 // What the check of the tables costs a database with a large outbox, and whether it reads the tables at all:
 //   npm run build && node bench/check.mjs <postgres://… or mysql://… of a server> [rows]
 // It makes a database of its own there, and drops it.
-import { withConnection } from '../dist/src/schema/connection.js';
-import { checkDatabase } from '../dist/src/schema/check.js';
-import { createStatements } from '../dist/src/schema/create.js';
-import { defaultTables, tableSpecs } from '../dist/src/schema/tables.js';
+import { withConnection } from '../dist/src/check/schema/connection.js';
+import { checkDatabase } from '../dist/src/check/schema/check.js';
+import { createStatements } from '../dist/src/sql/create.js';
+import { defaultTables, tableSpecs } from '../dist/src/sql/tables.js';
 
 const [server, rows = '1000000'] = process.argv.slice(2);
 if (server === undefined) {

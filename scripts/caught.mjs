@@ -12,7 +12,7 @@ const databases = { postgresql: 'PostgreSQL', mysql: 'MySQL', mariadb: 'MariaDB'
 /** Rules that each fixture expects, by database. */
 const expected = Object.keys(databases).flatMap((database) => fixtureTexts('schema', database).map(([, text]) => ({ database, rules: /^-- expect: (.+)\n/.exec(text)[1].split(' ') })));
 const count = (rule, database) => expected.filter((fixture) => fixture.rules.includes(rule) && (database === undefined || fixture.database === database)).length;
-const titleOf = (rule) => /^# (.+)/.exec(readFileSync(path.join(root, 'src/schema/rules', `${rule}.md`), 'utf8'))[1];
+const titleOf = (rule) => /^# (.+)/.exec(readFileSync(path.join(root, 'src/check/schema/rules', `${rule}.md`), 'utf8'))[1];
 
 const rules = [...new Set(expected.flatMap((fixture) => fixture.rules))].filter((rule) => rule !== 'none').sort();
 const row = (...cells) => `| ${cells.map((cell) => cell || '').join(' | ')} |`;

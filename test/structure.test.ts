@@ -4,90 +4,34 @@ import { globSync } from 'tinyglobby';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
 
-/**
- * What each top folder may import, besides itself: cli → wizard, plan, outboxes, rewrite, report → analysis, adapters, schema →
- * workspace → core. Codemods are the rewrites of one handler each; templates read and place the files that ship.
- */
+const reading = ['ir', 'frontends', 'adapters', 'analysis'];
+const code = ['generate/code', 'generate/symfony', 'generate/legacy'];
+
+/** What each folder of src/ may import, besides itself and the folders that all may. A file belongs to the deepest one. */
 const layers: Readonly<Record<string, readonly string[]>> = {
-  'src/core': [],
-  'src/workspace': ['src/core'],
-  'src/schema': ['src/workspace', 'src/core'],
-  'src/templates': ['src/schema', 'src/workspace', 'src/core'],
-  'src/adapters': ['src/schema', 'src/templates', 'src/workspace', 'src/core'],
-  'src/ir': ['src/workspace', 'src/core'],
-  'src/frontends': ['src/ir', 'src/workspace', 'src/core'],
-  'src/analysis': ['src/frontends', 'src/ir', 'src/adapters', 'src/workspace', 'src/core'],
-  'src/editing': ['src/templates', 'src/analysis', 'src/frontends', 'src/ir', 'src/workspace', 'src/core'],
-  'src/migrations': ['src/editing', 'src/templates', 'src/schema', 'src/workspace', 'src/core'],
-  'src/history': [
-    'src/frontends',
-    'src/ir',
-    'src/plan',
-    'src/outboxes',
-    'src/analysis',
-    'src/schema',
-    'src/workspace',
-    'src/core',
-  ],
-  'src/outboxes': ['src/analysis', 'src/frontends', 'src/ir', 'src/workspace', 'src/core'],
-  'src/report': ['src/workspace', 'src/core'],
-  codemods: ['src/rewrite'],
-  'src/rewrite': [
-    'src/editing',
-    'src/ir',
-    'src/frontends',
-    'src/templates',
-    'src/analysis',
-    'src/adapters',
-    'src/schema',
-    'src/workspace',
-    'src/core',
-  ],
-  'src/join': ['src/templates', 'src/rewrite', 'src/editing', 'src/analysis', 'src/workspace', 'src/core'],
-  'src/plan': [
-    'src/editing',
-    'src/migrations',
-    'src/rewrite',
-    'src/analysis',
-    'src/adapters',
-    'src/schema',
-    'src/templates',
-    'src/workspace',
-    'src/core',
-  ],
-  'src/wizard': [
-    'src/editing',
-    'src/plan',
-    'src/rewrite',
-    'src/report',
-    'src/analysis',
-    'src/adapters',
-    'src/schema',
-    'src/templates',
-    'src/workspace',
-    'src/core',
-  ],
-  'src/index.ts': ['src/analysis', 'src/frontends', 'src/schema', 'src/workspace', 'src/core'],
-  'src/cli': [
-    'src/join',
-    'src/editing',
-    'src/ir',
-    'src/frontends',
-    'src/wizard',
-    'src/plan',
-    'src/history',
-    'src/outboxes',
-    'src/migrations',
-    'src/rewrite',
-    'src/report',
-    'src/analysis',
-    'src/adapters',
-    'src/schema',
-    'src/templates',
-    'src/workspace',
-    'src/core',
-  ],
+  core: [],
+  workspace: [],
+  sql: [],
+  ir: [],
+  frontends: ['ir'],
+  adapters: [],
+  analysis: reading,
+  editing: [...reading, ...code],
+  // A rewrite adds routes and files of the run time, so what renders them may not depend on it.
+  rewrite: [...reading, 'editing', ...code],
+  'generate/code': [...code, 'editing'],
+  'generate/symfony': [...code, ...reading, 'editing'],
+  generate: [...reading, 'editing', 'rewrite'],
+  'check/schema': [],
+  check: [...reading, 'plan'],
+  plan: [...reading, 'editing', 'rewrite', 'generate', 'check/schema'],
+  report: [],
+  wizard: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report'],
+  cli: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report', 'wizard'],
+  'index.ts': [...reading, 'check/schema'],
+  '../codemods': ['rewrite'],
 };
+const base = ['core', 'workspace', 'sql'];
 
 /** The folders of the analysis. Each imports only from those before it; the files beside them may import all. */
 const analysisLayers = [
@@ -145,7 +89,7 @@ const reservedCalls: readonly { readonly text: RegExp; readonly places: RegExp; 
   },
   {
     text: /\bfetch\(/,
-    places: /^src\/schema\/operations\/kafka-connect\.ts$/,
+    places: /^src\/check\/schema\/operations\/kafka-connect\.ts$/,
     why: 'no network, but for the Kafka Connect whose address the user gives',
   },
   { text: /\beval\(|\bnew Function\(/, places: /^$/, why: 'no code is made at run time' },
@@ -169,11 +113,12 @@ test('there are modules to look at', () => {
 test('every module depends only on the layers below it', () => {
   expect(modules.filter(({ file }) => layers[layerOf(file)] === undefined).map(({ file }) => file)).toEqual([]);
   const violations = modules.flatMap(({ file, imports }) => {
-    const allowed = [layerOf(file), ...(layers[layerOf(file)] ?? [])];
+    const layer = layerOf(file);
+    const allowed = [layer, ...layers[layer], ...(base.includes(layer) ? base.slice(0, base.indexOf(layer)) : base)];
     return imports
       .filter((specifier) => specifier.startsWith('.'))
       .map((specifier) => path.posix.join(path.posix.dirname(file), specifier))
-      .filter((target) => !allowed.includes(layerOf(target)))
+      .filter((target) => !allowed.some((each) => isInLayer(target, each)))
       .map((target) => `${file} imports ${target}`);
   });
   expect(violations).toEqual([]);
@@ -237,8 +182,12 @@ test('default exports are for adapters and codemods; no file is a barrel', () =>
   expect(modules.filter(({ code }) => /^export \* from\b/m.test(code)).map(({ file }) => file)).toEqual([]);
 });
 
+function isInLayer(file: string, layer: string): boolean {
+  return `${file}/`.startsWith(path.posix.join('src', layer, '/'));
+}
+
 function layerOf(file: string): string {
-  return file.startsWith('src/') ? file.split('/').slice(0, 2).join('/') : (file.split('/')[0] ?? file);
+  return Object.keys(layers).find((layer) => isInLayer(file, layer)) ?? file;
 }
 
 function readModule(file: string): Module {

@@ -2,9 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
-import { defaultTables } from '../../dist/src/schema/tables.js';
-import { placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../dist/src/templates/place.js';
-import { renderRelayFiles } from '../../dist/src/templates/relay-files.js';
+import { defaultTables } from '../../dist/src/sql/tables.js';
+import { placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../dist/src/generate/code/place.js';
+import { renderRelayFiles } from '../../dist/src/generate/code/relay-files.js';
 import { brokers } from './brokers.mjs';
 
 const drivers = { postgresql: 'pg', mariadb: 'mysql2' };

@@ -7,7 +7,7 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { withConnection } from '../../dist/src/schema/connection.js';
+import { withConnection } from '../../dist/src/check/schema/connection.js';
 import { brokers } from './brokers.mjs';
 import { keepRunning } from './processes.mjs';
 import { untilDone } from './run.mjs';

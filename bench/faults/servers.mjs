@@ -6,9 +6,9 @@ import { startKafka, startKafkaCluster } from '../../scripts/services/kafka.mjs'
 import { startMariadb } from '../../scripts/services/mariadb.mjs';
 import { startPostgres } from '../../scripts/services/postgres.mjs';
 import { startBroker } from '../../scripts/services/rabbitmq.mjs';
-import { createStatements } from '../../dist/src/schema/create.js';
-import { defaultTables, specOf } from '../../dist/src/schema/tables.js';
-import { withConnection } from '../../dist/src/schema/connection.js';
+import { createStatements } from '../../dist/src/sql/create.js';
+import { defaultTables, specOf } from '../../dist/src/sql/tables.js';
+import { withConnection } from '../../dist/src/check/schema/connection.js';
 
 /** What is committed outlives a crash of the server, as in production; of the machine it need not. */
 const durable = { postgresql: (name) => `ALTER DATABASE ${name} SET synchronous_commit = on`, mariadb: () => 'SET GLOBAL innodb_flush_log_at_trx_commit = 2' };

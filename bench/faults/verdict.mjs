@@ -1,5 +1,5 @@
 // What became of the orders, counted in the database: the orders that are there are the truth, whoever was killed.
-import { withConnection } from '../../dist/src/schema/connection.js';
+import { withConnection } from '../../dist/src/check/schema/connection.js';
 
 export const consumers = ['billing', 'mail'];
 

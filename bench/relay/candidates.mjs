@@ -4,8 +4,8 @@
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { createStatements } from '../../dist/src/schema/create.js';
-import { defaultTables, specOf } from '../../dist/src/schema/tables.js';
+import { createStatements } from '../../dist/src/sql/create.js';
+import { defaultTables, specOf } from '../../dist/src/sql/tables.js';
 import { execute } from './database.mjs';
 
 export const loaderOf = (folder) => (file) => createRequire(import.meta.url)(path.join(folder, file));

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { withConnection } from '../../dist/src/schema/connection.js';
+import { withConnection } from '../../dist/src/check/schema/connection.js';
 
 export function execute(url, ...statements) {
   return withConnection(url, async (connection) => { for (const statement of statements) await connection.execute(statement); }, { isWriting: true });

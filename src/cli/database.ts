@@ -1,12 +1,12 @@
 import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
-import { withConnection, type ConnectionOptions } from '../schema/connection.js';
-import { isMongodb, withMongodb, type MongodbTarget } from '../schema/mongodb/connection.js';
-import { mongodbOperations } from '../schema/mongodb/operations.js';
-import type { Operations } from '../schema/operations/operations.js';
-import { sqlOperations } from '../schema/operations/sql-operations.js';
-import { readCodeFile } from '../templates/language.js';
+import { withConnection, type ConnectionOptions } from '../check/schema/connection.js';
+import { isMongodb, withMongodb, type MongodbTarget } from '../check/schema/mongodb/connection.js';
+import { mongodbOperations } from '../check/schema/mongodb/operations.js';
+import type { Operations } from '../check/schema/operations/operations.js';
+import { sqlOperations } from '../check/schema/operations/sql-operations.js';
+import { readCodeFile } from '../generate/code/language.js';
 import { findDatabaseSettings } from '../workspace/database-settings.js';
 import { readGenerated, tablesOf } from '../workspace/generated.js';
 import { resolveServices } from '../workspace/services.js';

@@ -3,7 +3,7 @@ import { isCode, type ModuleResolver } from '../ir/modules.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { ts } from '../core/typescript.js';
 import type { Edit } from '../core/edit.js';
-import { codeStyleOf } from '../templates/code-style.js';
+import { codeStyleOf } from '../generate/code/code-style.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { joinPath } from '../workspace/paths.js';
 import { overlay } from '../workspace/workspace.js';

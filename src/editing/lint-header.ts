@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { hasTemplate } from '../templates/files.js';
-import { sourceOf } from '../templates/split-templates.js';
+import { hasTemplate } from '../generate/code/files.js';
+import { sourceOf } from '../generate/code/split-templates.js';
 import { recordName } from '../workspace/generated.js';
 import { TEAM_FILES } from '../workspace/layout.js';
 import { foldersUp } from '../workspace/paths.js';

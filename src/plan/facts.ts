@@ -1,25 +1,25 @@
 import type { Config, ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
-import { withMigrations } from '../migrations/detect.js';
-import { createsTable, migrationsIn } from '../migrations/existing.js';
-import { createsCollection } from '../migrations/mongodb.js';
-import type { MigrationSource } from '../migrations/tool.js';
-import type { TableRole } from '../schema/tables.js';
-import { extensionOf, outboxLanguage } from '../templates/language.js';
-import { hasSymfonyCode, hasSymfonyRelay } from '../templates/symfony/application.js';
+import { withMigrations } from '../generate/migrations/detect.js';
+import { createsTable, migrationsIn } from '../generate/migrations/existing.js';
+import { createsCollection } from '../generate/migrations/mongodb.js';
+import type { MigrationSource } from '../generate/migrations/tool.js';
+import type { TableRole } from '../sql/tables.js';
+import { extensionOf, outboxLanguage } from '../generate/code/language.js';
+import { hasSymfonyCode, hasSymfonyRelay } from '../generate/symfony/application.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
-import type { ConsumerFigures, Figures, OutboxFigures } from '../schema/operations/figures.js';
+import type { ConsumerFigures, Figures, OutboxFigures } from '../check/schema/operations/figures.js';
 import { findConnectorTypes } from './connector.js';
 import { handlersOf, type HandlerState } from './handlers.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
-import { hasTableCode } from '../templates/table-code.js';
+import { hasTableCode } from '../generate/code/table-code.js';
 
 /** What the code of a service shows of one table. */
 export interface TableFacts {

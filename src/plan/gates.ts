@@ -20,8 +20,8 @@ import { distinctRoutes } from './missing-routes.js';
 import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
-import { missingTableCode } from '../templates/table-code.js';
-import { classFile, placedName } from '../templates/symfony/layout.js';
+import { missingTableCode } from '../generate/code/table-code.js';
+import { classFile, placedName } from '../generate/symfony/layout.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import { canJoin } from '../templates/join.js';
+import { canJoin } from '../generate/code/join.js';
 import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
 import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';

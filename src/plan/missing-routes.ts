@@ -1,9 +1,9 @@
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import { isInWhitelist, readRouteFiles } from '../templates/captured-routes.js';
-import { codeFile, findCodeFile } from '../templates/language.js';
-import { readRoutedTypes, readRoutes } from '../templates/routes.js';
+import { isInWhitelist, readRouteFiles } from '../generate/code/captured-routes.js';
+import { codeFile, findCodeFile } from '../generate/code/language.js';
+import { readRoutedTypes, readRoutes } from '../generate/code/routes.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { findMissingSymfonyRoutes } from './symfony-routes.js';

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { planWiring } from '../../src/editing/symfony/wiring.js';
-import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/templates/symfony/whitelist.js';
+import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/generate/symfony/whitelist.js';
 import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
 import { openWorkspace } from '../../src/workspace/disk.js';

@@ -7,8 +7,8 @@ import { orderProject } from '../cli/project.js';
 import { readTree } from '../codemods/harness.js';
 import { toCommonJs } from '../drivers/runtime.js';
 import { temporaryProject } from '../project.js';
-import { createStatements, newTable } from '../../src/schema/create.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { createStatements, newTable } from '../../src/sql/create.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();

@@ -3,10 +3,10 @@ import path from 'node:path';
 import pg from 'pg';
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
-import { checkDatabase, checkUrl } from '../../src/schema/check.js';
-import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
-import { createStatements } from '../../src/schema/create.js';
-import { inboxTable, outboxTable } from '../../src/schema/tables.js';
+import { checkDatabase, checkUrl } from '../../src/check/schema/check.js';
+import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
+import { createStatements } from '../../src/sql/create.js';
+import { inboxTable, outboxTable } from '../../src/sql/tables.js';
 import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();

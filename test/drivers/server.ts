@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { mongo as Mongo } from 'mongoose';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
-import { createStatements } from '../../src/schema/create.js';
-import { deliveryColumn, tableSpecs } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { deliveryColumn, tableSpecs } from '../../src/sql/tables.js';
 import { repository } from './runtime.js';
 
 export type Engine = 'postgresql' | 'mysql' | 'mariadb' | 'mongodb';

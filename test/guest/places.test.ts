@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { defaultTables } from '../../src/schema/tables.js';
-import { findBrokerVariables } from '../../src/templates/broker-variables.js';
-import { defaultCodeStyle } from '../../src/templates/code-style.js';
-import { findOldSettings } from '../../src/templates/compiler-settings.js';
-import { renderDeploymentFiles } from '../../src/templates/deployment.js';
-import { relayBuildStep, relayEntry } from '../../src/templates/relay-entry.js';
-import { renderTests } from '../../src/templates/tests.js';
+import { defaultTables } from '../../src/sql/tables.js';
+import { findBrokerVariables } from '../../src/generate/code/broker-variables.js';
+import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
+import { findOldSettings } from '../../src/generate/code/compiler-settings.js';
+import { renderDeploymentFiles } from '../../src/generate/code/deployment.js';
+import { relayBuildStep, relayEntry } from '../../src/generate/code/relay-entry.js';
+import { renderTests } from '../../src/generate/code/tests.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { service as template } from '../templates/render.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
-import { historyProblems } from '../../src/history/check.js';
-import { createStatements } from '../../src/schema/create.js';
-import { defaultTables, tableSpecs } from '../../src/schema/tables.js';
+import { historyProblems } from '../../src/check/history/check.js';
+import { createStatements } from '../../src/sql/create.js';
+import { defaultTables, tableSpecs } from '../../src/sql/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 await loadPhpParser();

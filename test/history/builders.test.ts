@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
-import { historyProblems } from '../../src/history/check.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { historyProblems } from '../../src/check/history/check.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { expectedIn, historyFixtures } from './fixtures.js';
 

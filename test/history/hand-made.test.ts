@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import { lostIndexProblems } from '../../src/history/hand-made.js';
-import { findOutboxQueries } from '../../src/outboxes/check.js';
+import { lostIndexProblems } from '../../src/check/history/hand-made.js';
+import { findOutboxQueries } from '../../src/check/outboxes/check.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 

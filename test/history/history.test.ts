@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { historyProblems } from '../../src/history/check.js';
-import { createStatements } from '../../src/schema/create.js';
-import { tableSpecs } from '../../src/schema/tables.js';
+import { historyProblems } from '../../src/check/history/check.js';
+import { createStatements } from '../../src/sql/create.js';
+import { tableSpecs } from '../../src/sql/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const tables = { outbox: 'outbox', inbox: 'inbox', schema: null };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { modelText } from '../../src/migrations/prisma/model.js';
-import { entityText } from '../../src/migrations/typeorm/entity.js';
-import { modelProblems } from '../../src/history/models/check.js';
-import { newTable } from '../../src/schema/create.js';
+import { modelText } from '../../src/generate/migrations/prisma/model.js';
+import { entityText } from '../../src/generate/migrations/typeorm/entity.js';
+import { modelProblems } from '../../src/check/history/models/check.js';
+import { newTable } from '../../src/sql/create.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const tables = { outbox: 'outbox', inbox: 'inbox', schema: null };

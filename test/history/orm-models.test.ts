@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
-import { modelProblems } from '../../src/history/models/check.js';
-import { defaultTables, tableSpecs, type TableRole } from '../../src/schema/tables.js';
+import { modelProblems } from '../../src/check/history/models/check.js';
+import { defaultTables, tableSpecs, type TableRole } from '../../src/sql/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 await loadPhpParser();

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { historyRules } from '../../src/history/check.js';
-import { follow } from '../../src/history/follow.js';
-import { readSql } from '../../src/history/sql/read.js';
-import { createStatements } from '../../src/schema/create.js';
-import { defaultTables, tableSpecs, type Dialect } from '../../src/schema/tables.js';
+import { historyRules } from '../../src/check/history/check.js';
+import { follow } from '../../src/check/history/follow.js';
+import { readSql } from '../../src/check/history/sql/read.js';
+import { createStatements } from '../../src/sql/create.js';
+import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js';
 
 // The regressions that the check of a database is tested by, each made on the real thing there. What no statement says, nobody can read.
 const CATALOG = /\bpg_index\b|^-- fails$/m;

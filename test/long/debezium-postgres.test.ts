@@ -1,10 +1,10 @@
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withConnection } from '../../src/schema/connection.js';
-import { changeOver } from '../../src/schema/operations/change-over.js';
-import { replicationSlot } from '../../src/schema/operations/replication-slot.js';
-import { requireTable } from '../../src/schema/operations/table.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { withConnection } from '../../src/check/schema/connection.js';
+import { changeOver } from '../../src/check/schema/operations/change-over.js';
+import { replicationSlot } from '../../src/check/schema/operations/replication-slot.js';
+import { requireTable } from '../../src/check/schema/operations/table.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { isFirstDelivery } from '../../templates/outbox/inbox.js';
 import { store } from '../../templates/outbox/store.js';

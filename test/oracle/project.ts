@@ -1,12 +1,12 @@
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/cli/migration/plan.js';
-import { planJoin } from '../../src/join/plan-join.js';
+import { planJoin } from '../../src/generate/join/plan-join.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
-import { codeStyleOf } from '../../src/templates/code-style.js';
-import { planEntry } from '../../src/templates/entry.js';
-import { renderJoinFiles } from '../../src/templates/join.js';
-import { renderWithImports } from '../../src/templates/place.js';
-import { tableExports } from '../../src/templates/table-code.js';
+import { codeStyleOf } from '../../src/generate/code/code-style.js';
+import { planEntry } from '../../src/generate/code/entry.js';
+import { renderJoinFiles } from '../../src/generate/code/join.js';
+import { renderWithImports } from '../../src/generate/code/place.js';
+import { tableExports } from '../../src/generate/code/table-code.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';

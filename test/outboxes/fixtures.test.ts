@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import { findOutboxes, outboxProblems } from '../../src/outboxes/check.js';
-import { outboxRules } from '../../src/outboxes/rules.js';
+import { findOutboxes, outboxProblems } from '../../src/check/outboxes/check.js';
+import { outboxRules } from '../../src/check/outboxes/rules.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -133,7 +133,7 @@ describe('pages', () => {
   test.each(outboxRules.map(({ id, title }) => ({ id, title })))(
     '$id has a page with problem and solution',
     ({ id, title }) => {
-      const page = readFileSync(`src/outboxes/rules/${id}.md`, 'utf8');
+      const page = readFileSync(`src/check/outboxes/rules/${id}.md`, 'utf8');
       expect(page.startsWith(`# ${title}\n\nRule \`${id}\`.\n\n## Problem\n\n`)).toBe(true);
       expect(page).toContain('\n## Solution\n\n');
     },

@@ -37,7 +37,7 @@ describe('the packed package', () => {
       ...filesBelow('templates'),
       ...filesBelow('schemas'),
       ...filesBelow('docs'),
-      ...['src/outboxes/rules', 'src/schema/rules'].flatMap((room) =>
+      ...['src/check/outboxes/rules', 'src/check/schema/rules'].flatMap((room) =>
         readdirSync(room)
           .filter((name) => name.endsWith('.md'))
           .map((name) => `${room}/${name}`),

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
-import type { Dialect, TableRole } from '../../src/schema/tables.js';
+import type { Dialect, TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 
 const printed: string[] = [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assertForCollections } from '../../src/cli/migration/collections.js';
 import { planMigration, type MigrationPlan } from '../../src/cli/migration/plan.js';
-import { historyProblems } from '../../src/history/check.js';
+import { historyProblems } from '../../src/check/history/check.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';

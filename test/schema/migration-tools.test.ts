@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { planMigration, type MigrationPlan } from '../../src/cli/migration/plan.js';
 import type { Config } from '../../src/core/config.js';
-import { nextName, type Naming } from '../../src/migrations/names.js';
-import { createStatements } from '../../src/schema/create.js';
-import { outboxTable, type Dialect } from '../../src/schema/tables.js';
+import { nextName, type Naming } from '../../src/generate/migrations/names.js';
+import { createStatements } from '../../src/sql/create.js';
+import { outboxTable, type Dialect } from '../../src/sql/tables.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { planMigration, type MigrationPlan } from '../../src/cli/migration/plan.js';
 import type { Config } from '../../src/core/config.js';
-import { createStatements } from '../../src/schema/create.js';
-import { outboxTable } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { outboxTable } from '../../src/sql/tables.js';
 import { resolveServices } from '../../src/workspace/services.js';
-import { toWords } from '../../src/migrations/names.js';
-import { entityText } from '../../src/migrations/typeorm/entity.js';
-import { migrationFileName } from '../../src/migrations/typeorm/style.js';
-import { newTable } from '../../src/schema/create.js';
+import { toWords } from '../../src/generate/migrations/names.js';
+import { entityText } from '../../src/generate/migrations/typeorm/entity.js';
+import { migrationFileName } from '../../src/generate/migrations/typeorm/style.js';
+import { newTable } from '../../src/sql/create.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { flatLayout } from '../project.js';
 

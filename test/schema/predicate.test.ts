@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isImplied, isPendingOnly } from '../../src/schema/predicate.js';
+import { isImplied, isPendingOnly } from '../../src/check/schema/predicate.js';
 
 // As pg_get_expr writes them. PostgreSQL 15 was asked for each, by EXPLAIN of what the relay asks for.
 const implied = [

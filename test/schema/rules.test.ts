@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
-import { readRulePage } from '../../src/schema/rule-page.js';
-import { probeRules, schemaRules } from '../../src/schema/rules.js';
+import { readRulePage } from '../../src/check/schema/rule-page.js';
+import { probeRules, schemaRules } from '../../src/check/schema/rules.js';
 
-const directory = 'src/schema/rules';
+const directory = 'src/check/schema/rules';
 
 describe('rules of the schema check', () => {
   it('are one file each, named after the rule', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
-import { sqlOperations } from '../../src/schema/operations/sql-operations.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
+import { sqlOperations } from '../../src/check/schema/operations/sql-operations.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import type { Delivery } from '../../templates/outbox/delivery.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';

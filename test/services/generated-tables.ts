@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
-import { createStatements } from '../../src/schema/create.js';
-import { tableSpecs } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { tableSpecs } from '../../src/sql/tables.js';
 
 export interface OutboxRow {
   readonly id: string;

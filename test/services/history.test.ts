@@ -9,7 +9,7 @@ import { DataSource } from 'typeorm';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { checkUrl } from '../../src/schema/check.js';
+import { checkUrl } from '../../src/check/schema/check.js';
 import { expectedIn, historyFixtures } from '../history/fixtures.js';
 import { freshDatabase } from './service.js';
 

@@ -6,7 +6,7 @@ import * as schema5 from 'prisma-schema-5';
 import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
-import { isMysql } from '../../src/schema/tables.js';
+import { isMysql } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { repetitions } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';

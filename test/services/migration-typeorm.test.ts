@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { compile } from '../templates/problems.js';
-import { isMysql } from '../../src/schema/tables.js';
+import { isMysql } from '../../src/sql/tables.js';
 import { repetitions } from '../repetitions.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 

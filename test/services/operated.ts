@@ -7,9 +7,9 @@ import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll } from 'vitest';
 import type { TablesConfig } from '../../src/core/config.js';
-import { createStatements, newTable } from '../../src/schema/create.js';
-import { qualifiedFor } from '../../src/schema/identifiers.js';
-import { defaultTables, withOwnColumns, type Dialect } from '../../src/schema/tables.js';
+import { createStatements, newTable } from '../../src/sql/create.js';
+import { qualifiedFor } from '../../src/sql/identifiers.js';
+import { defaultTables, withOwnColumns, type Dialect } from '../../src/sql/tables.js';
 import { freshDatabase, service } from './service.js';
 
 /** A real database with the two tables, and how to fill them without the code under test. */

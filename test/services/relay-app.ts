@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
-import { defaultTables } from '../../src/schema/tables.js';
-import { renderInboxFiles, renderOutboxFiles } from '../../src/templates/place.js';
-import { renderRelayFiles } from '../../src/templates/relay-files.js';
+import { defaultTables } from '../../src/sql/tables.js';
+import { renderInboxFiles, renderOutboxFiles } from '../../src/generate/code/place.js';
+import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
 import { transpile } from '../transpile.js';
 
 const service: ServiceConfig = {

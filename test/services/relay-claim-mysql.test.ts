@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DataSource } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { createStatements } from '../../src/schema/create.js';
-import { outboxTable } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { outboxTable } from '../../src/sql/tables.js';
 import { claimRows, holdAtMost } from '../../templates/outbox/relay/rows.mysql.js';
 import { insertRows } from '../../templates/outbox/rows.mysql.js';
 import { isHere, target } from './target.js';

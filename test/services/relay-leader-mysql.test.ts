@@ -1,7 +1,7 @@
 import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, vi } from 'vitest';
-import { createStatements } from '../../src/schema/create.js';
-import { outboxTable } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { outboxTable } from '../../src/sql/tables.js';
 import { testLeader } from './relay-leader.js';
 import { isHere, target } from './target.js';
 

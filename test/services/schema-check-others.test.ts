@@ -4,9 +4,9 @@ import path from 'node:path';
 import mysql from 'mysql2/promise';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
-import { checkUrl } from '../../src/schema/check.js';
-import { createStatements } from '../../src/schema/create.js';
-import { tableSpecs, type Dialect } from '../../src/schema/tables.js';
+import { checkUrl } from '../../src/check/schema/check.js';
+import { createStatements } from '../../src/sql/create.js';
+import { tableSpecs, type Dialect } from '../../src/sql/tables.js';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
 import { isHere, mariadb, target } from './target.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withConnection } from '../../src/schema/connection.js';
-import { createStatements } from '../../src/schema/create.js';
-import { inboxTable, outboxTable } from '../../src/schema/tables.js';
+import { withConnection } from '../../src/check/schema/connection.js';
+import { createStatements } from '../../src/sql/create.js';
+import { inboxTable, outboxTable } from '../../src/sql/tables.js';
 import { isHere, target } from './target.js';
 
 describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)(

@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
-import { purgeInbox, purgeOutbox } from '../../src/schema/operations/purge.js';
-import { requireTable } from '../../src/schema/operations/table.js';
-import { defaultTables, type TableRole } from '../../src/schema/tables.js';
+import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
+import { purgeInbox, purgeOutbox } from '../../src/check/schema/operations/purge.js';
+import { requireTable } from '../../src/check/schema/operations/table.js';
+import { defaultTables, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
 

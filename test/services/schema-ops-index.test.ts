@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { withConnection, type Binding, type DatabaseConnection } from '../../src/schema/connection.js';
-import { readFigures } from '../../src/schema/operations/figures.js';
-import { purgeOutbox } from '../../src/schema/operations/purge.js';
-import { requireTable } from '../../src/schema/operations/table.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { withConnection, type Binding, type DatabaseConnection } from '../../src/check/schema/connection.js';
+import { readFigures } from '../../src/check/schema/operations/figures.js';
+import { purgeOutbox } from '../../src/check/schema/operations/purge.js';
+import { requireTable } from '../../src/check/schema/operations/table.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { createTables, operatedDatabases, store, type Operated } from './operated.js';
 
 const databases = await operatedDatabases();

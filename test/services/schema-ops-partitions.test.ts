@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { withConnection } from '../../src/schema/connection.js';
-import { countSentOutbox, purgeOutbox, type Purged } from '../../src/schema/operations/purge.js';
-import { requireTable } from '../../src/schema/operations/table.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { withConnection } from '../../src/check/schema/connection.js';
+import { countSentOutbox, purgeOutbox, type Purged } from '../../src/check/schema/operations/purge.js';
+import { requireTable } from '../../src/check/schema/operations/table.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { createTables, operatedDatabases, statuses, store, type Operated } from './operated.js';
 
 const [postgresql, mariadb, , mysql] = await operatedDatabases();

@@ -7,7 +7,7 @@ import { reportError } from '../../src/cli/errors.js';
 import { runOps } from '../../src/cli/ops/index.js';
 import type { OpsOptions } from '../../src/cli/options.js';
 import { createUi } from '../../src/cli/ui.js';
-import { withConnection } from '../../src/schema/connection.js';
+import { withConnection } from '../../src/check/schema/connection.js';
 import { temporaryProject } from '../project.js';
 import { createTables, operatedDatabases, statuses, store } from './operated.js';
 

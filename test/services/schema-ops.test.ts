@@ -5,9 +5,9 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { runOps } from '../../src/cli/ops/index.js';
 import type { OpsOptions } from '../../src/cli/options.js';
 import type { TablesConfig } from '../../src/core/config.js';
-import { withConnection } from '../../src/schema/connection.js';
-import { readFigures } from '../../src/schema/operations/figures.js';
-import { defaultTables } from '../../src/schema/tables.js';
+import { withConnection } from '../../src/check/schema/connection.js';
+import { readFigures } from '../../src/check/schema/operations/figures.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import {
   createTables,

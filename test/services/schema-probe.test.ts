@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createStatements } from '../../src/schema/create.js';
-import { probeUrl } from '../../src/schema/probe/probe.js';
-import { ownStatements } from '../../src/schema/probe/statements.js';
-import { defaultTables, tableSpecs, type Dialect } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { probeUrl } from '../../src/check/schema/probe/probe.js';
+import { ownStatements } from '../../src/check/schema/probe/statements.js';
+import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js';
 import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
 

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, describe, expect, it } from 'vitest';
-import { checkSurroundings } from '../../src/schema/check.js';
-import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
-import { readDatabase, type Patience } from '../../src/schema/introspection/database.js';
+import { checkSurroundings } from '../../src/check/schema/check.js';
+import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
+import { readDatabase, type Patience } from '../../src/check/schema/introspection/database.js';
 import { freshDatabase, service } from './service.js';
 
 const postgres = await freshDatabase();

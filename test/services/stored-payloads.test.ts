@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { defaultTables } from '../../src/schema/tables.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 // This is a second copy of the module, as in another bundle. The generated one has to find its cipher.
 import { setPayloadCipher, type PayloadCipher } from '../../templates/outbox/payload-cipher.js';

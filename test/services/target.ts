@@ -7,8 +7,8 @@ import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, expect } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
-import { checkUrl } from '../../src/schema/check.js';
-import type { Dialect } from '../../src/schema/tables.js';
+import { checkUrl } from '../../src/check/schema/check.js';
+import type { Dialect } from '../../src/sql/tables.js';
 import { service } from './service.js';
 
 export const postgres = await service('postgres');

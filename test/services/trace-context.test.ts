@@ -8,11 +8,11 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@
 import amqp from 'amqplib';
 import ts from 'typescript';
 import { afterAll, describe, expect, it } from 'vitest';
-import { checkUrl } from '../../src/schema/check.js';
-import { createStatements, newTable } from '../../src/schema/create.js';
-import { defaultTables } from '../../src/schema/tables.js';
-import { renderOutboxFiles } from '../../src/templates/place.js';
-import { renderRelayFiles } from '../../src/templates/relay-files.js';
+import { checkUrl } from '../../src/check/schema/check.js';
+import { createStatements, newTable } from '../../src/sql/create.js';
+import { defaultTables } from '../../src/sql/tables.js';
+import { renderOutboxFiles } from '../../src/generate/code/place.js';
+import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
 import type { IntegrationEvent } from '../../templates/outbox/integration-event.js';
 import type { AmqpPublisher } from '../../templates/outbox/relay/amqp-publisher.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';

@@ -1,8 +1,8 @@
 import type { DataSource as DataSource03, EntityManager as EntityManager03 } from 'typeorm';
 import { DataSource } from 'typeorm-1';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createStatements } from '../../src/schema/create.js';
-import { tableSpecs } from '../../src/schema/tables.js';
+import { createStatements } from '../../src/sql/create.js';
+import { tableSpecs } from '../../src/sql/tables.js';
 import { isFirstDelivery } from '../../templates/outbox/inbox.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { store } from '../../templates/outbox/store.js';

@@ -5,7 +5,7 @@ import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/e
 import { findingsOfHandler } from '../../src/rewrite/planner.js';
 import { recordUndo } from '../../src/rewrite/engine/undo-records.js';
 import { prepareUndo, proveUndo } from '../../src/rewrite/undo.js';
-import { renderSymfonyFiles } from '../../src/templates/symfony/place.js';
+import { renderSymfonyFiles } from '../../src/generate/symfony/place.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';

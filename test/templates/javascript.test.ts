@@ -2,10 +2,10 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { readTemplate } from '../../src/templates/files.js';
-import { toCommonJs } from '../../src/templates/javascript/commonjs.js';
-import { stripTypes } from '../../src/templates/javascript/strip-types.js';
-import { outboxLanguage } from '../../src/templates/language.js';
+import { readTemplate } from '../../src/generate/code/files.js';
+import { toCommonJs } from '../../src/generate/code/javascript/commonjs.js';
+import { stripTypes } from '../../src/generate/code/javascript/strip-types.js';
+import { outboxLanguage } from '../../src/generate/code/language.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const templates = readdirSync('templates/outbox', { recursive: true, encoding: 'utf8' })

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { chooseTransports } from '../../src/cli/relay/transports.js';
-import { defaultCodeStyle } from '../../src/templates/code-style.js';
-import { readTemplate } from '../../src/templates/files.js';
-import { chooseLeaders, leaders, leadersIn, onlyLeaders } from '../../src/templates/leaders.js';
-import { withPublishers } from '../../src/templates/own-publishers.js';
+import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
+import { readTemplate } from '../../src/generate/code/files.js';
+import { chooseLeaders, leaders, leadersIn, onlyLeaders } from '../../src/generate/code/leaders.js';
+import { withPublishers } from '../../src/generate/code/own-publishers.js';
 import {
   onlyPublishers,
   publishers,
   publishersIn,
   relayTransports,
   type RelayTransport,
-} from '../../src/templates/publishers.js';
+} from '../../src/generate/code/publishers.js';
 import { renderAll } from './render.js';
 
 const routes = readTemplate('outbox/routes.ts');

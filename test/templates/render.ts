@@ -1,14 +1,14 @@
 import type { ServiceConfig } from '../../src/core/config.js';
 import type { NewFile } from '../../src/core/outcome.js';
-import { defaultTables } from '../../src/schema/tables.js';
-import { readTemplate } from '../../src/templates/files.js';
-import type { CodeStyle } from '../../src/templates/code-style.js';
-import type { RelayLeader } from '../../src/templates/leaders.js';
-import { adapt, placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../src/templates/place.js';
-import { renderRelayFiles } from '../../src/templates/relay-files.js';
-import { publishers, type RelayTransport } from '../../src/templates/publishers.js';
-import { withRouteTypes } from '../../src/templates/route-types.js';
-import { renderTests } from '../../src/templates/tests.js';
+import { defaultTables } from '../../src/sql/tables.js';
+import { readTemplate } from '../../src/generate/code/files.js';
+import type { CodeStyle } from '../../src/generate/code/code-style.js';
+import type { RelayLeader } from '../../src/generate/code/leaders.js';
+import { adapt, placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../src/generate/code/place.js';
+import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
+import { publishers, type RelayTransport } from '../../src/generate/code/publishers.js';
+import { withRouteTypes } from '../../src/generate/code/route-types.js';
+import { renderTests } from '../../src/generate/code/tests.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 export const service: ServiceConfig = {

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { applyEdits } from '../../src/core/edit.js';
 import { EditSet } from '../../src/editing/edits.js';
 import { addRoutes } from '../../src/rewrite/typescript/explicit/routes.js';
-import { renderRoutes } from '../../src/templates/place.js';
+import { renderRoutes } from '../../src/generate/code/place.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { readTemplate } from '../../src/templates/files.js';
-import { onlyRouteTypes, withRouteTypes } from '../../src/templates/route-types.js';
+import { readTemplate } from '../../src/generate/code/files.js';
+import { onlyRouteTypes, withRouteTypes } from '../../src/generate/code/route-types.js';
 
 const routes = readTemplate('outbox/routes.ts');
 

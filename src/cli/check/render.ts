@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
-import { outboxRules } from '../../outboxes/rules.js';
+import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { Annotation } from '../../report/annotation.js';
@@ -11,8 +11,8 @@ import { renderGitlab } from '../../report/gitlab.js';
 import type { RuleText } from '../../report/rules.js';
 import { renderSarif } from '../../report/sarif.js';
 import { printable, type TextStyle } from '../../report/text.js';
-import { readRulePage } from '../../schema/rule-page.js';
-import { schemaRules } from '../../schema/rules.js';
+import { readRulePage } from '../../check/schema/rule-page.js';
+import { schemaRules } from '../../check/schema/rules.js';
 import { version } from '../../workspace/package.js';
 
 export interface CheckResult {

@@ -1,23 +1,23 @@
 import { UsageError } from '../../core/errors.js';
-import { checkUrl } from '../../schema/check.js';
-import { checkCollections } from '../../schema/mongodb/check.js';
-import { isMongodb, withMongodb } from '../../schema/mongodb/connection.js';
-import { probeUrl } from '../../schema/probe/probe.js';
-import { ownStatements } from '../../schema/probe/statements.js';
-import { probeRules } from '../../schema/rules.js';
-import type { TableRole } from '../../schema/tables.js';
-import { readCodeFile } from '../../templates/language.js';
+import { checkUrl } from '../../check/schema/check.js';
+import { checkCollections } from '../../check/schema/mongodb/check.js';
+import { isMongodb, withMongodb } from '../../check/schema/mongodb/connection.js';
+import { probeUrl } from '../../check/schema/probe/probe.js';
+import { ownStatements } from '../../check/schema/probe/statements.js';
+import { probeRules } from '../../check/schema/rules.js';
+import type { TableRole } from '../../sql/tables.js';
+import { readCodeFile } from '../../generate/code/language.js';
 import { readPackageFile } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget, toMongodbTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
 import type { Part } from './index.js';
 import type { ServiceConfig } from '../../core/config.js';
-import { createsTable } from '../../migrations/existing.js';
-import { hasSymfonyCode } from '../../templates/symfony/application.js';
+import { createsTable } from '../../generate/migrations/existing.js';
+import { hasSymfonyCode } from '../../generate/symfony/application.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { hasTableCode } from '../../templates/table-code.js';
+import { hasTableCode } from '../../generate/code/table-code.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
 export async function checkTables(

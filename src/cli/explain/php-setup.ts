@@ -1,6 +1,6 @@
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import type { TableRole } from '../../schema/tables.js';
+import type { TableRole } from '../../sql/tables.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { findPhpObstacle } from '../migration/code.js';

@@ -1,12 +1,12 @@
-import { outboxRules } from '../../outboxes/rules.js';
+import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { gateReasons } from '../../plan/reasons.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
 import { questionKinds, type QuestionKind } from '../../rewrite/engine/questions/kinds.js';
 import { refusalReasons } from '../../rewrite/engine/reasons.js';
-import { mongodbRules } from '../../schema/mongodb/check.js';
-import { readRulePage } from '../../schema/rule-page.js';
-import { schemaRules } from '../../schema/rules.js';
+import { mongodbRules } from '../../check/schema/mongodb/check.js';
+import { readRulePage } from '../../check/schema/rule-page.js';
+import { schemaRules } from '../../check/schema/rules.js';
 
 /** A rule, reason or stage that `explain` knows by its id. */
 export interface ExplainedRule {

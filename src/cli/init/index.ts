@@ -4,7 +4,7 @@ import { ToolError } from '../../core/errors.js';
 import type { Unresolved } from '../../core/finding.js';
 import { stackSentence, type StacksSeen } from '../../core/stacks.js';
 import { loadPhpParser } from '../../frontends/php/parse.js';
-import { withMigrations } from '../../migrations/detect.js';
+import { withMigrations } from '../../generate/migrations/detect.js';
 import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';

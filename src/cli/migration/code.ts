@@ -2,19 +2,19 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
-import { codeStyleOf } from '../../templates/code-style.js';
-import { findCodeFile } from '../../templates/language.js';
-import { isShared, renderInboxFiles, renderOutboxFiles } from '../../templates/place.js';
+import { codeStyleOf } from '../../generate/code/code-style.js';
+import { findCodeFile } from '../../generate/code/language.js';
+import { isShared, renderInboxFiles, renderOutboxFiles } from '../../generate/code/place.js';
 import { findCodeObstacle } from '../../editing/symfony/kernel-needs.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
-import { renderSymfonyFiles } from '../../templates/symfony/place.js';
-import { hasCodeFor } from '../../templates/variants.js';
+import { renderSymfonyFiles } from '../../generate/symfony/place.js';
+import { hasCodeFor } from '../../generate/code/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../templates/old-typeorm.js';
+import { isTypeormTooOld, oldestTypeorm } from '../../generate/code/old-typeorm.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */

@@ -1,6 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import type { Reason } from '../../core/outcome.js';
-import { toolProject } from '../../migrations/choose.js';
+import { toolProject } from '../../generate/migrations/choose.js';
 import {
   collectionStatements,
   createsCollection,
@@ -9,10 +9,10 @@ import {
   writeCreation,
   writeMigrateMongo,
   type NewCollection,
-} from '../../migrations/mongodb.js';
-import { scriptStyle } from '../../migrations/script.js';
-import { tableName } from '../../schema/identifiers.js';
-import type { TableRole } from '../../schema/tables.js';
+} from '../../generate/migrations/mongodb.js';
+import { scriptStyle } from '../../generate/migrations/script.js';
+import { tableName } from '../../sql/identifiers.js';
+import type { TableRole } from '../../sql/tables.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { MigrationOptions } from '../options.js';
@@ -20,7 +20,7 @@ import { codeBeside, inTheWay, withNewNames } from './code.js';
 import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { composesReplicaSet } from '../../workspace/compose.js';
-import { hasTableCode } from '../../templates/table-code.js';
+import { hasTableCode } from '../../generate/code/table-code.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {

@@ -1,8 +1,8 @@
 import { findEventName, isForOutbox } from '../../core/finding.js';
-import { planEntry, withRouteSection } from '../../templates/entry.js';
-import { joinExports } from '../../templates/join.js';
-import { routeStem } from '../../templates/route-file.js';
-import { hasTableCode, tableExports } from '../../templates/table-code.js';
+import { planEntry, withRouteSection } from '../../generate/code/entry.js';
+import { joinExports } from '../../generate/code/join.js';
+import { routeStem } from '../../generate/code/route-file.js';
+import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../join.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';

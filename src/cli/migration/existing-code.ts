@@ -1,6 +1,6 @@
 import type { Reason } from '../../core/outcome.js';
-import { hasScope } from '../../templates/delivery.js';
-import { codeFile, readCodeFile } from '../../templates/language.js';
+import { hasScope } from '../../generate/code/delivery.js';
+import { codeFile, readCodeFile } from '../../generate/code/language.js';
 import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../join.js';

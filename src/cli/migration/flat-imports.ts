@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { hasTemplate } from '../../templates/files.js';
-import { generatedClassName } from '../../templates/symfony/application.js';
+import { hasTemplate } from '../../generate/code/files.js';
+import { generatedClassName } from '../../generate/symfony/application.js';
 import { projectOf } from '../../editing/project.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { withoutRuntime } from '../../workspace/layout.js';

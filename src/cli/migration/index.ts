@@ -5,15 +5,15 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { withConnection } from '../../schema/connection.js';
-import { introspect } from '../../schema/introspect.js';
-import type { TableRole } from '../../schema/tables.js';
-import { renderCheck } from '../../templates/checks.js';
-import { codeStyleOf } from '../../templates/code-style.js';
-import { findOldDriver } from '../../templates/compiler-settings.js';
-import { withFileNames } from '../../templates/javascript/convert.js';
-import { planCompiler } from '../../templates/raise-target.js';
-import { renderTests } from '../../templates/tests.js';
+import { withConnection } from '../../check/schema/connection.js';
+import { introspect } from '../../check/schema/introspect.js';
+import type { TableRole } from '../../sql/tables.js';
+import { renderCheck } from '../../generate/code/checks.js';
+import { codeStyleOf } from '../../generate/code/code-style.js';
+import { findOldDriver } from '../../generate/code/compiler-settings.js';
+import { withFileNames } from '../../generate/code/javascript/convert.js';
+import { planCompiler } from '../../generate/code/raise-target.js';
+import { renderTests } from '../../generate/code/tests.js';
 import { readGenerated, recordName, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -40,8 +40,8 @@ import { withSlots } from './route-slots.js';
 import { findUntriedVersions } from './untried-versions.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
-import { findOtherKind } from '../../templates/runtime-kind.js';
-import { renderSymfonyTest } from '../../templates/symfony/place.js';
+import { findOtherKind } from '../../generate/code/runtime-kind.js';
+import { renderSymfonyTest } from '../../generate/symfony/place.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {

@@ -1,6 +1,6 @@
 import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin } from '../../templates/join.js';
-import { findCodeFile } from '../../templates/language.js';
+import { canJoin } from '../../generate/code/join.js';
+import { findCodeFile } from '../../generate/code/language.js';
 import type { CommandContext } from '../context.js';
 import { chain, prepareJoin, withChanges } from '../join.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';

@@ -1,7 +1,7 @@
 import type { Reason } from '../../core/outcome.js';
-import { chooseDatabase, chooseTool, toolProject, type ChosenTool } from '../../migrations/choose.js';
-import type { ToolProject } from '../../migrations/tool.js';
-import type { Dialect } from '../../schema/tables.js';
+import { chooseDatabase, chooseTool, toolProject, type ChosenTool } from '../../generate/migrations/choose.js';
+import type { ToolProject } from '../../generate/migrations/tool.js';
+import type { Dialect } from '../../sql/tables.js';
 import type { MigrationRequest } from './plan.js';
 
 export type StackRequest = Pick<MigrationRequest, 'workspace' | 'config' | 'service' | 'role' | 'tool' | 'database'>;

@@ -1,14 +1,14 @@
 import type { Reason } from '../../core/outcome.js';
-import { playedTable } from '../../history/table.js';
-import { createsTable } from '../../migrations/existing.js';
-import type { MigrationSource, MigrationTool, NewMigration } from '../../migrations/tool.js';
-import type { NewTable } from '../../schema/create.js';
-import { displayName } from '../../schema/identifiers.js';
-import { nullableKeys, unknownConsumer } from '../../schema/inbox-unique.js';
-import { isLive, type LiveTable } from '../../schema/live.js';
-import { debeziumOutbox, specFor } from '../../schema/tables.js';
-import { compareTable } from '../../schema/upgrade/compare.js';
-import type { Step } from '../../schema/upgrade/step.js';
+import { playedTable } from '../../check/history/table.js';
+import { createsTable } from '../../generate/migrations/existing.js';
+import type { MigrationSource, MigrationTool, NewMigration } from '../../generate/migrations/tool.js';
+import type { NewTable } from '../../sql/create.js';
+import { displayName } from '../../sql/identifiers.js';
+import { nullableKeys, unknownConsumer } from '../../check/schema/inbox-unique.js';
+import { isLive, type LiveTable } from '../../check/schema/live.js';
+import { debeziumOutbox, specFor } from '../../sql/tables.js';
+import { compareTable } from '../../check/schema/upgrade/compare.js';
+import type { Step } from '../../check/schema/upgrade/step.js';
 import type { MigrationRequest } from './plan.js';
 
 /** What is to be done about a table that is there. */

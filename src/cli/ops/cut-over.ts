@@ -1,9 +1,9 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import type { CutOverResult } from '../../schema/operations/cut-over.js';
-import type { OutboxOperations } from '../../schema/operations/operations.js';
+import type { CutOverResult } from '../../check/schema/operations/cut-over.js';
+import type { OutboxOperations } from '../../check/schema/operations/operations.js';
 import { printable } from '../../report/text.js';
-import { displayName } from '../../schema/identifiers.js';
+import { displayName } from '../../sql/identifiers.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import { resolveServices } from '../../workspace/services.js';
 import { assertCanSave, saveChanges } from '../git/save.js';

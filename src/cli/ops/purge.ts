@@ -1,5 +1,5 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { inboxRetention, outboxRetention } from '../../schema/operations/retention.js';
+import { inboxRetention, outboxRetention } from '../../sql/retention.js';
 import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops purge`: deletes sent outbox rows, or inbox rows that no message can come back for. */

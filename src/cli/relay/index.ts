@@ -10,12 +10,12 @@ import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js'
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
 import { isAsRecorded } from '../../editing/same-code.js';
-import { readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
-import { findOldSettings } from '../../templates/compiler-settings.js';
-import { codeFile, findCodeFile } from '../../templates/language.js';
-import { readRoutes, type RouteEntry } from '../../templates/routes.js';
-import { hasSymfonyCode } from '../../templates/symfony/application.js';
-import { hasCodeFor } from '../../templates/variants.js';
+import { readRouteFiles, toRouteEntry } from '../../generate/code/captured-routes.js';
+import { findOldSettings } from '../../generate/code/compiler-settings.js';
+import { codeFile, findCodeFile } from '../../generate/code/language.js';
+import { readRoutes, type RouteEntry } from '../../generate/code/routes.js';
+import { hasSymfonyCode } from '../../generate/symfony/application.js';
+import { hasCodeFor } from '../../generate/code/variants.js';
 import { writeGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';

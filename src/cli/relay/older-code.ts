@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
-import { isWhitelist } from '../../templates/captured-routes.js';
+import { isWhitelist } from '../../generate/code/captured-routes.js';
 import { readGenerated } from '../../workspace/generated.js';
 import type { CommandContext } from '../context.js';
 import { planUpdate } from '../update/plan.js';

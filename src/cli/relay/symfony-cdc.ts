@@ -1,9 +1,9 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { planSymfonyConnector } from '../../plan/symfony-connector.js';
-import { connectorNames } from '../../templates/connector.js';
-import { connectorClasses } from '../../templates/symfony/optional-parts.js';
-import { placeClasses } from '../../templates/symfony/place.js';
+import { connectorNames } from '../../generate/code/connector.js';
+import { connectorClasses } from '../../generate/symfony/optional-parts.js';
+import { placeClasses } from '../../generate/symfony/place.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';

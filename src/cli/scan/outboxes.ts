@@ -1,6 +1,6 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { OutboxSeen } from '../../core/outbox.js';
-import { findOutboxes } from '../../outboxes/check.js';
+import { findOutboxes } from '../../check/outboxes/check.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { outboxFolders } from '../../workspace/services.js';

@@ -1,10 +1,10 @@
 import { findConnectorTypes } from '../../plan/connector.js';
-import { forUsualColumns, withConnection } from '../../schema/connection.js';
-import { watchConnector } from '../../schema/operations/change-over.js';
-import { requireTable } from '../../schema/operations/table.js';
-import { connectorNames } from '../../templates/connector.js';
-import { findCodeFile } from '../../templates/language.js';
-import { hasSymfonyRelay } from '../../templates/symfony/application.js';
+import { forUsualColumns, withConnection } from '../../check/schema/connection.js';
+import { watchConnector } from '../../check/schema/operations/change-over.js';
+import { requireTable } from '../../check/schema/operations/table.js';
+import { connectorNames } from '../../generate/code/connector.js';
+import { findCodeFile } from '../../generate/code/language.js';
+import { hasSymfonyRelay } from '../../generate/symfony/application.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget } from '../database.js';
 import type { StatusOptions } from '../options.js';

@@ -1,7 +1,7 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
 import { bearsCopies } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
-import type { Figures } from '../../schema/operations/figures.js';
+import type { Figures } from '../../check/schema/operations/figures.js';
 import {
   connectorProblem,
   cutOverOf,
@@ -20,7 +20,7 @@ import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
-import { placedName } from '../../templates/symfony/layout.js';
+import { placedName } from '../../generate/symfony/layout.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {

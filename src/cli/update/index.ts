@@ -22,7 +22,7 @@ import { planUpdate } from './plan.js';
 import { followCreatedFiles } from './undo-records.js';
 import { chain, withChanges } from '../join.js';
 import { sharesRuntime } from '../../workspace/layout.js';
-import { findOtherKind } from '../../templates/runtime-kind.js';
+import { findOtherKind } from '../../generate/code/runtime-kind.js';
 
 /** A run time that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
 const REFUSALS = ['runtime-edited', 'not-movable'];

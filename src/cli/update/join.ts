@@ -2,14 +2,14 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin, joinExports } from '../../templates/join.js';
-import { readCodeFile } from '../../templates/language.js';
+import { canJoin, joinExports } from '../../generate/code/join.js';
+import { readCodeFile } from '../../generate/code/language.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, prepareJoin, removeEnlistCalls, withChanges } from '../join.js';
 import type { UpdatePlan } from './plan.js';
 import { recordFiles } from './record.js';
-import { planEntry } from '../../templates/entry.js';
+import { planEntry } from '../../generate/code/entry.js';
 import { joinPath } from '../../workspace/paths.js';
 
 /** What `joinPool` needs of files that an older version may have written, and that `update` could not merge. */

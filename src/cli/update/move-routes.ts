@@ -2,7 +2,7 @@ import { applyEdits } from '../../core/edit.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { parse } from '../../editing/edits.js';
-import { readTemplate } from '../../templates/files.js';
+import { readTemplate } from '../../generate/code/files.js';
 
 /**
  * Returns a flat routes.ts with the import of the new template in place of its types. A merge by lines would conflict with

@@ -6,9 +6,9 @@ import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
-import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
-import { readCodeFile } from '../../templates/language.js';
-import { publishers, publishersIn, relayTransports } from '../../templates/publishers.js';
+import { isWhitelist, readRouteFiles } from '../../generate/code/captured-routes.js';
+import { readCodeFile } from '../../generate/code/language.js';
+import { publishers, publishersIn, relayTransports } from '../../generate/code/publishers.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -18,7 +18,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { renderAgain } from './render.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
-import { sharersOf } from '../../templates/runtime-kind.js';
+import { sharersOf } from '../../generate/code/runtime-kind.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { hasTemplate } from '../../templates/files.js';
+import { hasTemplate } from '../../generate/code/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';

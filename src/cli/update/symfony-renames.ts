@@ -2,7 +2,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../rewrite/engine/undo-records.js';
 import { renameClasses, type Renames } from '../../rewrite/php/source/rename-classes.js';
-import { outboxNamespace } from '../../templates/symfony/application.js';
+import { outboxNamespace } from '../../generate/symfony/application.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { outerFolders } from '../../workspace/php-sources.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';

@@ -1,7 +1,7 @@
 import { OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { API_PLATFORM_WRITE } from '../../ir/php.js';
-import { findSymfonyObstacle } from '../../templates/symfony/application.js';
+import { findSymfonyObstacle } from '../../generate/symfony/application.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { Verdict } from '../engine/verdict.js';

@@ -12,7 +12,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import { symfonyLayout } from '../../workspace/layout.js';
-import { readClass, skippedTransportsFile, type Placed } from '../../templates/symfony/layout.js';
+import { readClass, skippedTransportsFile, type Placed } from '../../generate/symfony/layout.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;

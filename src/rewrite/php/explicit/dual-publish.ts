@@ -2,7 +2,7 @@ import type { Edit } from '../../../core/edit.js';
 import { transactionsOf, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { storeTakesAlsoSends } from '../../../templates/symfony/application.js';
+import { storeTakesAlsoSends } from '../../../generate/symfony/application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { findConstructions } from '../project-tests/constructions.js';

@@ -1,6 +1,6 @@
 /** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
-import { hasSymfonyCode } from '../../../templates/symfony/application.js';
-import { readClass } from '../../../templates/symfony/layout.js';
+import { hasSymfonyCode } from '../../../generate/symfony/application.js';
+import { readClass } from '../../../generate/symfony/layout.js';
 import type { Plan } from './plan-state.js';
 
 /** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */

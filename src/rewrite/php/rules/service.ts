@@ -1,4 +1,4 @@
-import { hasSymfonyCode, takesReadCommitted } from '../../../templates/symfony/application.js';
+import { hasSymfonyCode, takesReadCommitted } from '../../../generate/symfony/application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { findOuterUsers } from '../../../workspace/php-sources.js';
 import { checkKernelWiring } from './kernels.js';

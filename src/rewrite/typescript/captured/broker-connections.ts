@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { connectionVariable } from '../../../templates/connections.js';
+import { connectionVariable } from '../../../generate/code/connections.js';
 import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';

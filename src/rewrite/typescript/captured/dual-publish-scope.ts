@@ -2,7 +2,7 @@ import { isForOutbox, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../editing/ast.js';
-import { findCodeFile } from '../../../templates/language.js';
+import { findCodeFile } from '../../../generate/code/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
 import { guarded } from '../../engine/refusal.js';

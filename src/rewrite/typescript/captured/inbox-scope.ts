@@ -2,7 +2,7 @@ import { isForOutbox, type Finding, type Subscriber } from '../../../core/findin
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { readCodeFile } from '../../../templates/language.js';
+import { readCodeFile } from '../../../generate/code/language.js';
 import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
 import { findMessageType } from '../trace/message-type.js';
 import { guarded, refuse } from '../../engine/refusal.js';
@@ -33,7 +33,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
-import { hasTableCode } from '../../../templates/table-code.js';
+import { hasTableCode } from '../../../generate/code/table-code.js';
 import { findForwardedTo } from './inbox/forwarding.js';
 import { eventIdQuestion, subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 

@@ -1,6 +1,6 @@
 import { quoted, type TextStyle } from '../../../editing/style.js';
 import type { ScopeEvent } from './routes.js';
-import { readCodeFile } from '../../../templates/language.js';
+import { readCodeFile } from '../../../generate/code/language.js';
 import { followsWrite, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
 import { checkThrows } from '../rules/failure-rules.js';

@@ -1,10 +1,10 @@
 import { groupBy } from '../../../core/group.js';
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
-import { routesIn } from '../../../templates/captured-routes.js';
-import { readCodeFile } from '../../../templates/language.js';
-import { renderRouteFile, routeStem, wordsOf, type NewRoute } from '../../../templates/route-file.js';
-import { readRoutes } from '../../../templates/routes.js';
+import { routesIn } from '../../../generate/code/captured-routes.js';
+import { readCodeFile } from '../../../generate/code/language.js';
+import { renderRouteFile, routeStem, wordsOf, type NewRoute } from '../../../generate/code/route-file.js';
+import { readRoutes } from '../../../generate/code/routes.js';
 import type { Verdict } from '../../engine/verdict.js';
 import type { PlanState, SendMode } from '../rules/plan-state.js';
 import { eventsOf } from './event-types.js';

@@ -1,8 +1,8 @@
 import { findEventName } from '../../../core/finding.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { findCodeFile } from '../../../templates/language.js';
-import { renderSupportFiles } from '../../../templates/support-files.js';
+import { findCodeFile } from '../../../generate/code/language.js';
+import { renderSupportFiles } from '../../../generate/code/support-files.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { findCall, lineOf, walk } from '../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../editing/project.js';

@@ -1,5 +1,5 @@
 /** Writes that bypass the usual methods of their driver. Only a joined pool with a run time of 0.4.0 or later reaches them. */
-import { readCodeFile } from '../../../templates/language.js';
+import { readCodeFile } from '../../../generate/code/language.js';
 import { callsIn } from '../../../editing/ast.js';
 import { describe, isWrite } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';

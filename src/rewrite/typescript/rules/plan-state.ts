@@ -4,7 +4,7 @@ import type { Choice } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
-import { readCodeFile } from '../../../templates/language.js';
+import { readCodeFile } from '../../../generate/code/language.js';
 import { cannotFollow } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import type { Region } from '../trace/span.js';

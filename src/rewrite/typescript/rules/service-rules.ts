@@ -1,7 +1,7 @@
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { findOldDriver } from '../../../templates/compiler-settings.js';
-import { hasScope, upgradeCommand } from '../../../templates/delivery.js';
+import { findOldDriver } from '../../../generate/code/compiler-settings.js';
+import { hasScope, upgradeCommand } from '../../../generate/code/delivery.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
@@ -29,9 +29,9 @@ import {
   checkTenants,
   pointsToOtherPool,
 } from './pool-rules.js';
-import { hasMongoose5 } from '../../../templates/mongoose-5.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
-import { hasTableCode } from '../../../templates/table-code.js';
+import { hasMongoose5 } from '../../../generate/code/mongoose-5.js';
+import { isTypeormTooOld, oldestTypeorm } from '../../../generate/code/old-typeorm.js';
+import { hasTableCode } from '../../../generate/code/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
 /** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */

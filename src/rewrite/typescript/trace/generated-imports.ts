@@ -5,10 +5,10 @@ import type { ts } from '../../../core/typescript.js';
 import { specifierOf } from '../../../editing/imports.js';
 import type { Project } from '../../../editing/project.js';
 import { isCommonJs } from '../../../editing/requires.js';
-import type { TableRole } from '../../../schema/tables.js';
-import { planEntry, type Exported } from '../../../templates/entry.js';
-import { renderSupportFiles } from '../../../templates/support-files.js';
-import { explicitExports } from '../../../templates/table-code.js';
+import type { TableRole } from '../../../sql/tables.js';
+import { planEntry, type Exported } from '../../../generate/code/entry.js';
+import { renderSupportFiles } from '../../../generate/code/support-files.js';
+import { explicitExports } from '../../../generate/code/table-code.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 

@@ -1,5 +1,5 @@
 import { projectOf } from '../../../editing/project.js';
-import { withoutExports } from '../../../templates/entry.js';
+import { withoutExports } from '../../../generate/code/entry.js';
 import { exportsIn } from '../../../workspace/entry.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Workspace } from '../../../workspace/workspace.js';

@@ -24,10 +24,10 @@ import { planSendNote, type SendNote } from '../message/note-send.js';
 import { readPublish, type PublishSite, type ReadPublishOptions } from '../message/publish.js';
 import { guardUnchangedBehind } from '../message/stability.js';
 import { addRoutes } from '../routes.js';
-import { withoutExtension } from '../../../../templates/layout.js';
+import { withoutExtension } from '../../../../generate/code/layout.js';
 import { generatedSpecifier, withExplicitCode } from '../../trace/generated-imports.js';
-import { hasTableCode, importedFile, missingTableCode } from '../../../../templates/table-code.js';
-import { outboxLanguage } from '../../../../templates/language.js';
+import { hasTableCode, importedFile, missingTableCode } from '../../../../generate/code/table-code.js';
+import { outboxLanguage } from '../../../../generate/code/language.js';
 
 /** A call in the handler that leads to a write. */
 export interface HandlerWrite {

@@ -10,8 +10,8 @@ import { findVaryingPart } from '../../captured/inbox/subscriptions.js';
 import { consumerOf } from '../../../engine/consumer.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
-import { hasTableCode, missingTableCode } from '../../../../templates/table-code.js';
-import { outboxLanguage } from '../../../../templates/language.js';
+import { hasTableCode, missingTableCode } from '../../../../generate/code/table-code.js';
+import { outboxLanguage } from '../../../../generate/code/language.js';
 import { findDecoratorOptions } from '../../trace/scope-decorator.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */

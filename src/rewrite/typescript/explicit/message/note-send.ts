@@ -1,7 +1,7 @@
 /** The explicit form's edits that have a successful legacy send noted on its outbox row, for the cut-over. */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
-import { readCodeFile } from '../../../../templates/language.js';
+import { readCodeFile } from '../../../../generate/code/language.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -12,7 +12,7 @@ import type { PublishSite } from './publish.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
 import { generatedSpecifier } from '../../trace/generated-imports.js';
-import { importedFile } from '../../../../templates/table-code.js';
+import { importedFile } from '../../../../generate/code/table-code.js';
 
 export interface SendNote {
   /** The entity manager's property that holds its data source. Null: the send is not noted. */

@@ -1,0 +1,206 @@
+import type { Analysis } from '../../analysis/analysis.js';
+import type { Finding, ResolvedCall, SafePublish, Severity, Subscriber } from '../../core/finding.js';
+import type { Problem } from '../../core/problem.js';
+import { relayOf } from './publishes.js';
+import { callsOn } from './read.js';
+import { isDelay, isPayload, isState, tableName, type Statement } from './statement.js';
+import { tablesIn, type DeclaredTable } from './shapes.js';
+import { isByShape, isMessageId, joined, recognise, type HandMade } from './tables.js';
+import { modelsInPrisma, tablesInSql } from './text-shapes.js';
+import { sqlIn } from './texts.js';
+import { Units, type Unit } from './units.js';
+
+/** The outboxes and inboxes of a project, and what its code does with them. */
+export interface OutboxModel {
+  readonly tables: readonly HandMade[];
+  readonly statements: readonly Statement[];
+  readonly units: Units;
+  /** Reads of pending rows. */
+  readonly polls: readonly Poll[];
+  readonly subscribers: readonly Subscriber[];
+  readonly findings: readonly Finding[];
+  /** What the project publishes, over which bus. */
+  readonly publishes: readonly Pick<SafePublish, 'bus' | 'destination' | 'span'>[];
+  /** Names of classes that an ORM maps. */
+  readonly entityNames: ReadonlySet<string>;
+  readonly databases: ReadonlySet<string>;
+  readonly dependencies: ReadonlySet<string>;
+  readonly facts: Analysis['facts'];
+}
+
+/** A read of outbox rows that are published then. */
+export interface Poll {
+  readonly statement: Statement;
+  readonly table: HandMade;
+  /** The function that reads and publishes; null: the publish is not seen. */
+  readonly relay: Unit | null;
+}
+
+/** What a rule found. */
+export interface CodeFault {
+  readonly file: string;
+  readonly line: number;
+  readonly subject: Problem['subject'];
+  /** Where it is not that of the rule. */
+  readonly severity?: Severity;
+  /** What is there and why it matters: one or two sentences. */
+  readonly message: string;
+  /** What to do instead. */
+  readonly fix: string;
+}
+
+/** A rule on outboxes and inboxes that are there already. Its page is `rules/<id>.md`. */
+export interface OutboxRule {
+  readonly id: string;
+  readonly title: string;
+  readonly severity: Severity;
+  readonly find: (model: OutboxModel) => readonly CodeFault[];
+}
+
+const CLIENTS: Readonly<Record<string, string>> = {
+  pg: 'postgresql',
+  postgres: 'postgresql',
+  slonik: 'postgresql',
+  'pg-promise': 'postgresql',
+  '@mikro-orm/postgresql': 'postgresql',
+  mysql: 'mysql',
+  mysql2: 'mysql',
+  mariadb: 'mysql',
+  '@mikro-orm/mysql': 'mysql',
+  '@mikro-orm/mariadb': 'mysql',
+  sqlite3: 'sqlite',
+  'better-sqlite3': 'sqlite',
+  '@mikro-orm/sqlite': 'sqlite',
+};
+
+/** Tables that no entity and no SQL names are known by these names alone. */
+const LIKELY = [
+  'outbox',
+  'inbox',
+  'outbox_event',
+  'outbox_message',
+  'inbox_event',
+  'inbox_message',
+  'processed_event',
+  'processed_message',
+  'consumed_message',
+  'consumed_event',
+];
+
+/** Code that tries out or fills tables. */
+const ASIDE = /(?:^|\/)(?:(?:[\w-]*-)?tests?(?:ing)?|__\w+__|seed(?:s|er|ers|ing)?|bench\w*|mocks?)(?:\/|\.)/;
+
+const MAY_BE_ONE = /outbox|inbox|event|message|notification|publication|idempoten|dedup/;
+
+/** What a model is made from. */
+export interface Sources {
+  /** Files that are no code, too: SQL and schemas of Prisma are read for the tables that they declare. */
+  readonly files: readonly string[];
+  readonly textOf: (file: string) => string;
+  readonly dependencies: Iterable<string>;
+}
+
+/** Finds the outboxes and inboxes of a project. Null: it has none. */
+export function outboxModel(
+  analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>,
+  given: Sources,
+): OutboxModel | null {
+  const files = [...analysis.facts.values()].filter(({ file }) => !ASIDE.test(file));
+  const { statements: sql, created } = sqlIn(files);
+  const declared = [...files.flatMap(tablesIn), ...created, ...declaredInText(given)];
+  const names = new Map([...LIKELY, ...sql.map(({ table }) => table)].map((name) => [name, name]));
+  for (const { name, title, aliases } of declared)
+    for (const alias of [name, tableName(title), ...aliases.map(tableName)]) names.set(alias, name);
+  const candidates = new Map([...names].filter(([alias, name]) => MAY_BE_ONE.test(alias) || MAY_BE_ONE.test(name)));
+  // `outbox.add('order.placed', …)` of a queue that is only called so stores nothing.
+  const isOther = ({ callee, effects }: ResolvedCall): boolean =>
+    callee.kind === 'project' || (effects.publish && !effects.write && !effects.store);
+  const other = new Set(
+    [...analysis.calls()].flatMap((call) =>
+      isOther(call) ? [`${call.span.file}:${call.span.start}:${call.span.end}`] : [],
+    ),
+  );
+  const called = files.flatMap((facts) =>
+    callsOn(facts, candidates, {
+      textOf: (e) => given.textOf(facts.file).slice(e.start, e.end),
+      isOther: ({ start, end }) => other.has(`${facts.file}:${start}:${end}`),
+    }),
+  );
+  const all = joined(
+    [...sql.map((statement) => ({ ...statement, table: names.get(statement.table) ?? statement.table })), ...called],
+    declared,
+  );
+  const recognised = recognise(all, declared);
+  if (recognised.length === 0) return null;
+  const units = new Units(analysis.facts, analysis.calls());
+  const polls = pollsOf(recognised, all, units);
+  const tables = recognised.filter(
+    (table) =>
+      !isByShape(table) || /^\$/.test(table.name) || polls.some((poll) => poll.table === table && poll.relay !== null),
+  );
+  if (tables.length === 0) return null;
+  const databases = new Set([...given.dependencies].flatMap((name) => CLIENTS[name] ?? []));
+  return {
+    tables,
+    statements: all.filter(({ table }) => tables.some(({ name }) => name === table)),
+    units,
+    polls: polls.filter(({ table }) => tables.includes(table)),
+    subscribers: analysis.result.subscribers,
+    findings: analysis.result.findings,
+    publishes: [...analysis.result.safe, ...analysis.result.findings.map(({ publish }) => publish)],
+    entityNames: new Set(declared.flatMap(({ isClass, title }) => (isClass ? [title] : []))),
+    databases,
+    dependencies: new Set(given.dependencies),
+    facts: analysis.facts,
+  };
+}
+
+function declaredInText({ files, textOf }: Sources): readonly DeclaredTable[] {
+  return files.flatMap((file) =>
+    file.endsWith('.prisma')
+      ? modelsInPrisma(textOf(file), file)
+      : /\.sql$/.test(file)
+        ? tablesInSql(textOf(file), { file, line: 1 })
+        : [],
+  );
+}
+
+function pollsOf(tables: readonly HandMade[], statements: readonly Statement[], units: Units): readonly Poll[] {
+  const polls = statements.flatMap((statement): Poll[] => {
+    const table = tables.find(({ name }) => name === statement.table);
+    const isRead =
+      statement.verb === 'select' ||
+      (statement.verb === 'update' && statement.sql === null && statement.isClaim === true);
+    if (!isRead || table?.role !== 'outbox' || isOne(statement) || isReport(statement)) return [];
+    const relay = relayOf(statement, units);
+    const isPending =
+      [...statement.compared.keys()].some((column) => isState(column) || isDelay(column)) &&
+      statement.isLimited === true;
+    return relay !== null || (isPending && statement.isClaim === true) ? [{ statement, table, relay }] : [];
+  });
+  // Beside the read that claims messages, one that has nothing of them just looks.
+  const isClaimed = ({ statement: { file, table } }: Poll): boolean =>
+    polls.some(
+      ({ statement }) =>
+        statement.isClaim === true && hasContent(statement) && statement.file === file && statement.table === table,
+    );
+  return polls.filter((poll) => hasContent(poll.statement) || !isClaimed(poll));
+}
+
+/** Whether it may read what is published: it does not name just other columns. */
+function hasContent({ sql }: Statement): boolean {
+  const columns = /^\s*select\b((?:(?!\bfrom\b)[^])*)\bfrom\b/i.exec(sql ?? '')?.[1];
+  return columns === undefined || /[*$]/.test(columns) || columns.toLowerCase().split(/\W+/).some(isPayload);
+}
+
+/** Whether it reads a row by its identity. */
+function isOne({ compared }: Statement): boolean {
+  return [...compared].some(
+    ([column, value]) => value !== '>' && (/^_?(?:id|uuid)$/.test(column) || isMessageId(column)),
+  );
+}
+
+/** Whether it counts rows. */
+function isReport({ sql }: Statement): boolean {
+  return sql !== null && /^\s*select\b(?:(?!\bfrom\b)[^])*\b(?:count|min|max|avg|sum)\s*\(|\bgroup\s+by\b/i.test(sql);
+}

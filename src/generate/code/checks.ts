@@ -1,0 +1,29 @@
+import path from 'node:path';
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { NewFile } from '../../core/outcome.js';
+import type { TableRole } from '../../sql/tables.js';
+import { nameInLayout } from '../../workspace/layout.js';
+import type { CodeStyle } from './code-style.js';
+import { renderWithImports } from './place.js';
+
+/** The file of the run time that each check tests. */
+const tested = { outbox: 'capture', inbox: 'with-inbox' };
+
+/** Returns the script that tests a table's `code` on the team's database. The explicit form and SQLite have none. */
+export function renderCheck(
+  target: { readonly service: ServiceConfig; readonly tables: TablesConfig; readonly style: CodeStyle },
+  role: TableRole,
+  code: readonly NewFile[],
+): NewFile[] {
+  const { service } = target;
+  if (service.database === 'sqlite' || code.every(({ file }) => path.posix.parse(file).name !== tested[role]))
+    return [];
+  return renderWithImports(target, ['check/main.ts', `check/${role}.ts`]).filter(({ file }) =>
+    nameInLayout(service, file).startsWith('check/'),
+  );
+}
+
+/** Whether the check of the outbox is among the names of recorded files. */
+export function hasOutboxCheck(names: Iterable<string> = []): boolean {
+  return [...names].some((name) => /\/check\/outbox\.[jt]s$/.test(name));
+}

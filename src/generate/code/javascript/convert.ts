@@ -1,0 +1,30 @@
+import { oncePerText } from '../../../core/memo.js';
+import type { NewFile } from '../../../core/outcome.js';
+import type { CodeStyle } from '../code-style.js';
+import { toCommonJs } from './commonjs.js';
+import { stripTypes } from './strip-types.js';
+
+// Most templates are the same for every service of a repository.
+const withoutTypes = oncePerText(stripTypes);
+const asCommonJs = oncePerText(toCommonJs);
+
+/** Returns generated TypeScript files in the project's language. JavaScript leaves out those that only declare types. */
+export function inLanguage(files: readonly NewFile[], { language = 'ts', quotes }: CodeStyle): NewFile[] {
+  if (language === 'ts') return [...files];
+  return files.flatMap(({ file, content }) => {
+    const module = withoutTypes(content);
+    if (module.replace(/\/\*[^]*?\*\/|\/\/.*/g, '').trim() === '') return [];
+    const text = language === 'esm' ? `${module.trimEnd()}\n` : asCommonJs(module);
+    return [
+      {
+        file: file.replace(/\.ts$/, '.js'),
+        content: quotes === 'double' ? text.replace(/^'use strict'/, '"use strict"') : text,
+      },
+    ];
+  });
+}
+
+/** Returns a template whose comments and messages name the generated files with the project's extension. */
+export function withFileNames(text: string, { language = 'ts' }: Pick<CodeStyle, 'language'>): string {
+  return language === 'ts' ? text : text.replace(/(?<=[a-z])\.ts\b/g, '.js');
+}

@@ -1,0 +1,41 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../../core/config.js';
+import type { NewFile } from '../../core/outcome.js';
+import { isRuntimeFile, pathInLayout } from '../../workspace/layout.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { hasTemplate } from './files.js';
+
+type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
+
+const RELATIVE_SPECIFIER = /(?<=(?:\bfrom |\bimport |\b(?:require|import)\()['"])\.{1,2}\/[^'"\n]+/g;
+
+/** Moves files that were rendered for the flat layout to their places in the service's, and corrects their imports. */
+export function inLayout(service: Placed, files: readonly NewFile[]): NewFile[] {
+  if (service.runtime === undefined) return [...files];
+  const rendered = new Set(files.map(({ file }) => withoutExtension(file)));
+  const placeOf = (file: string): string => {
+    if (!isInFolder(file, service.outbox) || isRuntimeFile(service, file)) return file;
+    const name = path.posix.relative(service.outbox, file);
+    // A route may import a file that the project itself keeps in the outbox folder.
+    const isGenerated = rendered.has(withoutExtension(file)) || hasTemplate(`outbox/${withoutExtension(name)}.ts`);
+    return isGenerated ? pathInLayout(service, name) : file;
+  };
+  return files.map(({ file, content }) => ({
+    file: placeOf(file),
+    content: content.replace(RELATIVE_SPECIFIER, (specifier) =>
+      specifierInLayout(service, placeOf(file), placeOf(joinPath(file, '..', specifier))),
+    ),
+  }));
+}
+
+/** Returns the specifier by which a file imports a generated one. `target` has the extension that the specifier needs. */
+export function specifierInLayout({ runtime, runtimeImport }: Placed, from: string, target: string): string {
+  if (runtime !== undefined && runtimeImport !== undefined && isInFolder(target, runtime) && !isInFolder(from, runtime))
+    return `${runtimeImport}/${path.posix.relative(runtime, target)}`;
+  const relative = path.posix.relative(path.posix.dirname(from), target);
+  return relative.startsWith('../') ? relative : `./${relative}`;
+}
+
+export function withoutExtension(file: string): string {
+  return file.replace(/\.[jt]s$/, '');
+}

@@ -1,0 +1,66 @@
+import path from 'node:path';
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { NewFile } from '../../core/outcome.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { sharedPoolOf } from '../../workspace/shared-pools.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { codeStyleOf } from './code-style.js';
+import { hasTemplate } from './files.js';
+import { withPoolName } from './join.js';
+import { findCodeFile } from './language.js';
+import { renderWithImports } from './place.js';
+import { isRuntimeFile, nameInLayout } from '../../workspace/layout.js';
+import { withoutExtension } from './layout.js';
+import { exportedStems } from './entry.js';
+import { renderRuntimeNotes } from './runtime-notes.js';
+
+/** Returns templates such as `buses/kafkajs.ts` and those that they import, except those that the service has. */
+export function renderSupportFiles(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  ...templates: readonly string[]
+): NewFile[] {
+  const style = codeStyleOf(workspace, service);
+  const files = renderWithImports({ service, tables, style }, templates);
+  return files.filter(({ file }) => workspace.read(file) === null);
+}
+
+/** Returns the files in `buses/` that rewrites have added to a service, and what they import, as they are written today. */
+export function renderPresentBuses(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
+  const style = codeStyleOf(workspace, service);
+  const names = workspace
+    .files()
+    .filter((file) => isInFolder(file, joinPath(service.outbox, 'buses')))
+    .map((file) => path.posix.relative(service.outbox, file).replace(/\.js$/, '.ts'))
+    .filter((name) => hasTemplate(`outbox/${name}`));
+  return renderWithImports({ service, tables, style }, names);
+}
+
+/** Returns the files of `withInbox` that rewrites have added to a service, and what they import, as they are written today. */
+export function renderPresentInboxScope(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
+  const style = codeStyleOf(workspace, service);
+  const names = ['with-inbox', 'scope', 'enlist', 'capture']
+    .filter((name) => findCodeFile(workspace, service, name) !== null)
+    .map((name) => `${name}.ts`);
+  return names.includes('with-inbox.ts') ? renderWithImports({ service, tables, style }, names) : [];
+}
+
+/** Returns the run time behind a service's entry, and the recorded files that its code imports directly. The relay is not in it. */
+export function renderUsedRuntime(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  recorded: Iterable<string>,
+): NewFile[] {
+  const direct = [...recorded]
+    .map((name) => joinPath(service.outbox, name))
+    .filter((file) => isRuntimeFile(service, file))
+    .map((file) => withoutExtension(nameInLayout(service, file)))
+    .filter((stem) => /^(?:buses\/|check\/)?[\w-]+$/.test(stem));
+  const names = [...exportedStems(workspace, service), ...direct]
+    .map((stem) => `${stem}.ts`)
+    .filter((name) => hasTemplate(`outbox/${name}`));
+  const files = renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
+  return [...withPoolName(files, sharedPoolOf(workspace, service) ?? service.root), ...renderRuntimeNotes(service)];
+}

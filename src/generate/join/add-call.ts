@@ -1,0 +1,87 @@
+import { ts } from '../../core/typescript.js';
+import type { EditSet } from '../../editing/edits.js';
+import { refuseEdit } from '../../editing/refusal.js';
+import { indentAt, quoted } from '../../editing/style.js';
+import { keyOf } from '../../rewrite/typescript/trace/origins.js';
+import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
+import type { Token } from '../../rewrite/typescript/trace/pool-makers.js';
+import type { Site } from './sites.js';
+
+/** Passes the pool of a site to `joinPool`. The caller imports that. */
+export function addCall(edits: EditSet, site: Site): void {
+  if (site.kind === 'class') return addToConstructor(edits, site.node);
+  if (site.kind === 'module') return addProvider(edits, site.node, site.token);
+  if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, '.then(joinPool)');
+  edits.insert(fileOf(site.node), site.node.getStart(), 'joinPool(');
+  edits.insert(fileOf(site.node), site.node.end, ')');
+}
+
+function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration): void {
+  const file = fileOf(owner);
+  const { text, style } = edits.open(file);
+  const { eol, indent, semicolon } = style;
+  const body = owner.members.filter(ts.isConstructorDeclaration).find((each) => each.body !== undefined)?.body;
+  if (body === undefined) {
+    const outer = indentAt(text, owner.getStart());
+    const given = /\.[cm]?tsx?$/.test(file) ? parametersOf(owner) : { parameters: '...args', args: '...args' };
+    const lines = [
+      `constructor(${given.parameters}) {`,
+      `${indent}super(${given.args})${semicolon}`,
+      `${indent}joinPool(this)${semicolon}`,
+      '}',
+    ];
+    const end = owner.members.length === 0 ? `${eol}${outer}` : eol;
+    return edits.insert(file, owner.members.pos, lines.map((line) => `${eol}${outer}${indent}${line}`).join('') + end);
+  }
+  const call = body.statements.find((each) => /^super\(/.test(each.getText()));
+  if (call === undefined)
+    refuseEdit('helper-unresolved', `the constructor of ${describe(owner)} has no plain call of 'super'`);
+  const gap = call.getText().endsWith(';') || /^\s*\n/.test(text.slice(call.end)) ? '' : ';';
+  edits.insert(file, call.end, `${gap}${eol}${indentAt(text, call.getStart())}joinPool(this)${semicolon}`);
+}
+
+/** Nest would try to inject a parameter, and passes none to a class that declares none. */
+function parametersOf(owner: ts.ClassLikeDeclaration): { readonly parameters: string; readonly args: string } {
+  const base = owner.heritageClauses?.[0]?.types[0]?.expression.getText() ?? '';
+  return ts.getDecorators(owner) === undefined
+    ? { parameters: `...args: ConstructorParameters<typeof ${base}>`, args: '...args' }
+    : { parameters: '', args: '' };
+}
+
+/** Nest makes all providers before the application starts, so the pool is joined before the first request. */
+function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void {
+  const file = fileOf(forRoot);
+  const { text, style } = edits.open(file);
+  const imports = ts.findAncestor(
+    forRoot,
+    (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
+  );
+  const metadata = imports?.parent;
+  const provider = `{ provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
+  edits.need(file, token.text.replace(/\(.*/, ''), token.package);
+  if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
+    // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.
+    if (!token.package.startsWith('@nestjs/'))
+      refuseEdit('helper-unresolved', `${describe(forRoot)} is not in the 'imports' of a module`);
+    const [open, close] = ts.isArrowFunction(forRoot.parent) ? ['({', '})'] : ['{', '}'];
+    edits.insert(file, forRoot.getStart(), `${open} ...`);
+    return edits.insert(file, forRoot.end, `, providers: [${provider}] ${close}`);
+  }
+  const gapBefore = (node: ts.Node): string =>
+    text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
+  const commentAt = (node: ts.Node): string =>
+    gapBefore(node) === ' ' ? '' : `// OUTBOX_POOL lets queries join the outbox's transaction.${gapBefore(node)}`;
+  const providers = metadata.properties.find((each) => keyOf(each) === 'providers');
+  const list = providers !== undefined && ts.isPropertyAssignment(providers) ? providers.initializer : undefined;
+  if (providers === undefined)
+    return edits.insert(file, imports.end, `,${gapBefore(imports)}${commentAt(imports)}providers: [${provider}]`);
+  // A comment that is there may be a linter's directive for the next line.
+  const start = ts.getLeadingCommentRanges(text, providers.pos)?.[0]?.pos ?? providers.getStart();
+  edits.insert(file, start, commentAt(providers));
+  if (list === undefined) return edits.insert(file, providers.end, `: [...providers, ${provider}]`);
+  if (!ts.isArrayLiteralExpression(list))
+    return edits.replace(file, { start: list.getStart(), end: list.end }, `[...${list.getText()}, ${provider}]`);
+  const last = list.elements.at(-1);
+  if (last === undefined) edits.insert(file, list.elements.pos, provider);
+  else edits.insert(file, last.end, `,${gapBefore(last)}${provider}`);
+}

@@ -1,0 +1,97 @@
+import type { Analysis } from '../../analysis/analysis.js';
+import type { Config, ServiceConfig } from '../../core/config.js';
+import type { NewFile, Reason } from '../../core/outcome.js';
+import { contextFor } from '../../rewrite/engine/context.js';
+import { toChanges } from '../../rewrite/engine/proof.js';
+import { guarded } from '../../rewrite/engine/refusal.js';
+import { Verdict } from '../../rewrite/engine/verdict.js';
+import { ScopeEdits } from '../../rewrite/typescript/captured/scope-edits.js';
+import { Code } from '../../rewrite/typescript/trace/code.js';
+import type { Change } from '../../workspace/sink.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { addCall } from './add-call.js';
+import { findSites, type Site } from './sites.js';
+import { findSharing, findSitesOfRunner } from './sharing.js';
+import { isInFolder } from '../../workspace/paths.js';
+import { canImportOutbox } from '../../workspace/libraries.js';
+import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
+import { findScopes } from '../../rewrite/typescript/trace/other-scopes.js';
+import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/trace/pool-choice.js';
+import { findTenantDatabases } from '../../rewrite/typescript/trace/tenant-pools.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
+
+interface Project {
+  readonly workspace: Workspace;
+  readonly config: Config;
+  readonly analysis: Analysis;
+}
+
+/** What joins the pool of a service. */
+export interface JoinPlan {
+  /** Of the project's own code. */
+  readonly changes: readonly Change[];
+  /** Generated files for the library that makes the pool. */
+  readonly libraryFiles: () => readonly NewFile[];
+  /** The name of the pool, if other packages use it too. */
+  readonly sharedPool: string | null;
+  readonly notes: readonly Reason[];
+}
+
+/** Returns the edits that join a service's pool, or why there are none. */
+export function planJoin(project: Project, service: ServiceConfig): JoinPlan | string {
+  if (service.orm === null) return 'its ORM has no pool that can be joined';
+  const code = new Code({ ...contextFor(project, service.outbox, {}), service });
+  const own = findSites(code);
+  const sites = own.length === 0 ? findSitesOfRunner(code) : own;
+  if (typeof sites === 'string') return sites;
+  const sharing = findSharing(code, sites);
+  if (typeof sharing === 'string') return sharing;
+  const verdict = new Verdict({});
+  const edits = new ScopeEdits(code, verdict);
+  const result = guarded(() => {
+    const replicas = findUnjoinedReplicas(code, null).map((node): Site => ({ kind: 'value', node }));
+    for (const site of [...sharing.open, ...replicas]) {
+      const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
+      addCall(edits.set, site);
+      edits.need(site.node, 'joinPool', isOwn && sharing.pool !== null ? 'join-shared' : 'join');
+    }
+    if (sharing.pool !== null) for (const scope of findScopes(code)) edits.load(scope, 'join-shared');
+    return { kind: 'edits', edits: edits.finish(), followUps: [] };
+  });
+  const [reason] = result.kind === 'skip' ? [result.reason] : verdict.reasons;
+  if (result.kind !== 'edits' || reason !== undefined) return reason?.message.replace(/\.$/, '') ?? '';
+  return {
+    changes: toChanges(project.workspace, result.edits),
+    libraryFiles: () =>
+      sharing.pool === null
+        ? []
+        : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox) && !isRuntimeFile(service, file)),
+    sharedPool: sharing.pool,
+    notes: notesOn(code, sharing.pool),
+  };
+}
+
+/** Returns why a service cannot have one outbox at all, or null. */
+export function findUnsupported(project: Project, service: ServiceConfig): string | null {
+  return findTenantDatabases(new Code({ ...contextFor(project, service.outbox, {}), service }), null);
+}
+
+function notesOn(code: Code, sharedPool: string | null): readonly Reason[] {
+  const { name, root } = code.context.service;
+  const {
+    chosen: [first],
+    others,
+  } = choosePool(code);
+  const notes: Reason[] = [];
+  if (first !== undefined && others.length > 0)
+    notes.push({
+      code: 'pool-chosen',
+      message: `'${name}' makes several pools, and ${describe(first.at)} is joined. Run the migration on its database, or move 'joinPool' to the right pool.`,
+    });
+  if (sharedPool !== null && sharedPool !== root)
+    notes.push({
+      code: 'pool-shared',
+      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package. Services on one database share its tables, so create those only once.`,
+    });
+  return notes;
+}

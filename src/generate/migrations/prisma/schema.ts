@@ -1,0 +1,107 @@
+import path from 'node:path';
+import type { Dialect } from '../../../sql/tables.js';
+import { parseLooseJson, toObject } from '../../../workspace/json.js';
+import { isInFolder, joinPath } from '../../../workspace/paths.js';
+import { datasourceIn, generatesInto, librariesOf, providerIn } from '../../../workspace/prisma.js';
+import { firstFile } from '../script.js';
+import type { MigrationSource, ToolProject } from '../tool.js';
+
+/** The project's schema, read as text: the file with the datasource, and those that belong to it. */
+export interface PrismaSchema {
+  readonly main: MigrationSource;
+  readonly files: readonly MigrationSource[];
+  /** As the datasource names it. */
+  readonly provider: string | null;
+  /** Schemas of the database that the datasource lists; null: it lists none. */
+  readonly schemas: readonly string[] | null;
+  /** Folder of the migrations. */
+  readonly migrations: string;
+  readonly models: readonly PrismaModel[];
+}
+
+export interface PrismaModel {
+  readonly name: string;
+  readonly table: string;
+  readonly file: string;
+  readonly fields: readonly string[];
+}
+
+/** Every schema that may be the service's: one, unless nothing tells which. Those of the whole project count where the service has none. */
+export function readSchemas(project: ToolProject): readonly PrismaSchema[] {
+  const { workspace, root } = project;
+  const all = workspace
+    .files()
+    .filter((file) => file.endsWith('.prisma'))
+    .map((file) => ({ file, text: workspace.read(file) ?? '' }));
+  const mains = all.filter(({ text }) => datasourceIn(text) !== null);
+  const own = mains.filter(({ file }) => isInFolder(file, root));
+  const configured = settings(project);
+  const named = mains.filter(({ file }) => configured.schema !== null && isInFolder(file, configured.schema));
+  const libraries = librariesOf(workspace, root);
+  const imported = mains.filter(({ file }) => libraries.some((library) => isInFolder(file, library)));
+  const usual = mains.filter(
+    ({ file }) => isInFolder(file, joinPath(root, 'prisma')) || generatesInto(workspace, file, root),
+  );
+  return ([named, usual, own, imported].find((schemas) => schemas.length > 0) ?? mains).map((main) => {
+    const folder =
+      configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file
+        ? configured.schema
+        : path.posix.dirname(main.file);
+    const beside = all.filter((each) => each !== main && isInFolder(each.file, folder) && !mains.includes(each));
+    return describe(main, [main, ...beside], configured.migrations ?? joinPath(main.file, '../migrations'));
+  });
+}
+
+function describe(main: MigrationSource, files: readonly MigrationSource[], migrations: string): PrismaSchema {
+  const datasource = datasourceIn(main.text) ?? '';
+  const listed = /\bschemas\s*=\s*\[([^\]]*)\]/.exec(datasource)?.[1];
+  return {
+    main,
+    files,
+    migrations,
+    provider: providerIn(datasource),
+    schemas: listed === undefined ? null : [...listed.matchAll(/"([^"]+)"/g)].map(([, name = '']) => name),
+    models: files.flatMap(modelsIn),
+  };
+}
+
+function modelsIn({ file, text }: MigrationSource): PrismaModel[] {
+  return [...text.matchAll(/^[ \t]*(?:model|view)\s+(\w+)\s*\{([^]*?)^[ \t]*\}/gm)].map(([, name = '', body = '']) => ({
+    name,
+    file,
+    table: /@@map\(\s*(?:name\s*:\s*)?"([^"]+)"/.exec(body)?.[1] ?? name,
+    fields: [...body.matchAll(/^\s*([a-z]\w*)\s+\w/gm)].map(([, field = '']) => field),
+  }));
+}
+
+/** What package.json and prisma.config say, as far as it is written out. */
+function settings(project: ToolProject): { readonly schema: string | null; readonly migrations: string | null } {
+  const { workspace, root } = project;
+  const config = firstFile(project, /^prisma\.config\.[cm]?[jt]s$/) ?? firstFile(project, /^prisma\.[cm]?[jt]s$/);
+  const folder = config === null ? root : path.posix.dirname(config.file).replace(/(?:^|\/)\.config$/, '') || '.';
+  const inConfig = (pattern: RegExp): string | null => pathIn(pattern.exec(config?.text ?? '')?.[1] ?? '', folder);
+  const inManifest = toObject(toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''))['prisma'])[
+    'schema'
+  ];
+  return {
+    schema: inConfig(/\bschema\s*:\s*([^\n]+)/) ?? (typeof inManifest === 'string' ? joinPath(root, inManifest) : null),
+    migrations: inConfig(/\bmigrations\s*:\s*\{[^}]*?\bpath\s*:\s*([^\n]+)/),
+  };
+}
+
+/** `'prisma/schema'` or `path.join('prisma', 'schema')`; null where it is computed. */
+function pathIn(expression: string, folder: string): string | null {
+  const value =
+    /^(?:(?:path\.)?(?:join|resolve)\(\s*)?((?:(?:__dirname|import\.meta\.dirname)\s*,\s*)?(?:["'][^"']*["']\s*,?\s*)+)/.exec(
+      expression,
+    )?.[1];
+  const parts = [...(value ?? '').matchAll(/["']([^"']*)["']/g)].map(([, part = '']) => part);
+  return parts.length === 0 ? null : joinPath(folder, ...parts);
+}
+
+/** What a provider is here; null for one that the tables are not described for. */
+export function dialectsOf(provider: string | null): readonly Dialect[] {
+  if (provider === 'postgresql' || provider === 'postgres') return ['postgresql'];
+  if (provider === 'mysql') return ['mysql', 'mariadb'];
+  return provider === 'sqlite' ? ['sqlite'] : [];
+}

@@ -1,0 +1,7 @@
+import type { TableRole } from '../../sql/tables.js';
+
+/** What a row of the table is: the first line above a model or an entity. */
+export const purpose: Readonly<Record<TableRole, string>> = {
+  outbox: 'An event that waits for the relay, or was published',
+  inbox: 'A message that a consumer has processed',
+};

@@ -1,0 +1,27 @@
+import path from 'node:path';
+import type { NewFile } from '../../core/outcome.js';
+import { joinPath } from '../../workspace/paths.js';
+import { renderPurgeUnits, unitName } from '../code/deployment.js';
+import { readTemplate } from '../code/files.js';
+import type { SymfonyTarget } from './place.js';
+
+/** The alert rules and the dashboard are those of Node's relay, which has the same metrics. */
+const units = [
+  'symfony/deploy/outbox-relay.service',
+  'symfony/deploy/outbox-relay.supervisord.conf',
+  'symfony/deploy/outbox-relay.yaml',
+  'deploy/outbox-relay.alerts.yaml',
+  'deploy/outbox-relay.dashboard.json',
+];
+
+/** Returns the units of the relay and of the purge script, which also rotates partitions that have a procedure. */
+export function renderSymfonyDeployment({ service, tables }: SymfonyTarget): NewFile[] {
+  const script = readTemplate('symfony/deploy/outbox-purge.sh');
+  return [
+    ...renderPurgeUnits(service, tables.partitions === 'procedure' ? script : script.replace(/^.*:rotate .*\n/m, '')),
+    ...units.map((unit) => ({
+      file: joinPath(service.root, 'deploy', path.posix.basename(unit)),
+      content: readTemplate(unit).replaceAll('example-service', unitName(service.name)),
+    })),
+  ];
+}
