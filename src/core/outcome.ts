@@ -37,13 +37,15 @@ export interface NewFile {
   readonly content: string;
 }
 
-/** What a codemod answers. */
+/** The result of a codemod. */
 export type CodemodResult =
   | {
       readonly kind: 'edits';
       readonly edits: readonly Edit[];
       readonly newFiles?: readonly NewFile[];
       readonly followUps: readonly string[];
+      /** The file that gets a route whose destination the user has to fill in. */
+      readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */
       readonly answers?: Readonly<Record<string, string>>;
     }

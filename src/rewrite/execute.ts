@@ -10,7 +10,7 @@ import { dualPublishScope } from './typescript/captured/dual-publish-scope.js';
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
-import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
+import { fallbacksOf, findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { provePhp } from './php/verify.js';
 import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { prove } from './typescript/verify.js';
@@ -68,9 +68,9 @@ async function prepareInAnyForm(
   wishes: RewriteWishes,
 ): Promise<Prepared> {
   const context = contextFor(input, findings[0].handler.file, wishes);
-  const attempt = (infer: boolean, form = context.form): Promise<Prepared> =>
+  const attempt = (tried: CodemodContext): Promise<Prepared> =>
     prepare(input, {
-      planned: planRewrite(findings, to, { ...context, form, aggregate: { ...context.aggregate, infer } }),
+      planned: planRewrite(findings, to, tried),
       subject: findings[0].handler,
       service: context.service,
       promised: { kind: 'handler', findings, stage: to },
@@ -82,14 +82,14 @@ async function prepareInAnyForm(
           contextFor({ ...input, analysis, workspace }, findings[0].handler.file, wishes),
         ),
     });
-  const prepared = await attempt(true);
+  const prepared = await attempt(context);
   const failsTypes = prepared.reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
   if (!failsTypes || prepared.codemod === dualPublishScope.id) return prepared;
-  // The aggregate's id is the one thing that is told from names: where its type does not fit, the event's own id does.
-  const second = wishes.aggregateId === undefined ? await attempt(false) : prepared;
-  if (second.reasons.length === 0) return second;
-  const captured = to === 'dual-publish' && context.form === null ? await attempt(true, 'captured') : prepared;
-  return captured.reasons.length === 0 ? captured : prepared;
+  for (const fallback of fallbacksOf(to, context)) {
+    const other = await attempt(fallback);
+    if (other.reasons.length === 0) return other;
+  }
+  return prepared;
 }
 
 /** Plans and proves the rewrite of a subscriber. Writes nothing. */
@@ -183,7 +183,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     reasons: [],
     codemod,
     answers: result.answers ?? {},
-    followUps: [...result.followUps, ...unresolvedRoutes(changes)],
+    followUps: [...result.followUps, ...noteUnresolvedRoute(result.unresolvedRouteIn)],
     typesChecked: proof.typesChecked,
   };
 }
@@ -200,15 +200,11 @@ async function format(workspace: Workspace, changes: readonly Change[]): Promise
   return formatNewChanges(workspace, broken);
 }
 
-/** Routes that the user has to fill in. */
-function unresolvedRoutes(changes: readonly Change[]): readonly string[] {
-  const count = (text: string | null): number => text?.split(/transport: ['"]unresolved['"], note/).length ?? 1;
-  return changes
-    .filter(({ before, after }) => count(after) > count(before))
-    .map(
-      ({ file }) =>
-        `${file}: write down where the new 'unresolved' route goes, before the relay runs; it publishes nothing that has none.`,
-    );
+function noteUnresolvedRoute(file: string | undefined): readonly string[] {
+  if (file === undefined) return [];
+  return [
+    `${file}: write down where the new 'unresolved' route goes, before the relay runs; it publishes nothing that has none.`,
+  ];
 }
 
 function secondRun(planned: Planned | null): readonly Reason[] {

@@ -11,7 +11,6 @@ import { outboxOnly } from './typescript/outbox-only/outbox-only.js';
 import { runsInScope } from './typescript/undo/other-scopes.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
-import type { Edit } from '../core/edit.js';
 import {
   isForOutbox,
   OUTBOX,
@@ -43,12 +42,12 @@ import { findIn } from '../editing/ast.js';
 import { findStages } from './typescript/captured/stages.js';
 import { renderSnippet } from './typescript/captured/snippet.js';
 import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from './typescript/stacks/supported.js';
-import { isJoined } from '../workspace/joins.js';
+import { chooseForm, prefersCaptured, type Attempt } from './typescript/forms.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
 import { withExplicitCode } from './typescript/trace/generated-imports.js';
 import { MAX_INDENTED_LINES } from './typescript/captured/long-span.js';
 
-/** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
+/** Returns all findings of a finding's handler. In-process events are left out if it has events for a broker. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
   const all = analysis.result.findings.filter(
     (other) => other.handler.file === handler.file && other.handler.span.start === handler.span.start,
@@ -73,7 +72,6 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
   }
 }
 
-/** The service's form comes first, and the other one takes the rest. */
 function planHandler(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const isOfPhp = isPhp(findings[0].handler.file);
   const refusal = guarded(() => {
@@ -88,62 +86,44 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
   const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
   const sharesCapture = context.form === null && isExplicit && findings.some((each) => isCaptured(each, context));
-  if (prefersCaptured(context) || sharesCapture) {
-    const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+  const isCapturedFirst = prefersCaptured(context) || sharesCapture;
+  const explicit = (): Attempt | null => {
     // A scope that runs this handler stores its message already. With `store`, it would be stored twice.
-    const planned = orExplicit(captured, () =>
-      isExplicit && !(sharesCapture && runsInScope(findings[0].handler.span, context))
-        ? planExplicit(findings, byTransaction, context)
-        : null,
-    );
-    return planned === captured ? asCaptured(captured, 'Its publisher is captured already.', context) : planned;
-  }
-  const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
-  const advantage =
-    explicit?.result.kind === 'edits' && context.form === null
-      ? advantageOfCapture(explicit.result.edits, findings, context)
-      : null;
-  if (advantage !== null) {
-    const result = dualPublishScope.plan(findings, context);
-    if (result.kind === 'edits') return asCaptured({ codemod: dualPublishScope.id, result }, advantage, context);
-  }
-  const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
-  if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
-  const why = explicit?.result.kind === 'skip' ? explicit.result.reason.message : NOT_FOR_EXPLICIT;
-  const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
-  return asCaptured(withExplicitCause(captured, explicit), why, context);
+    if (!isExplicit || (sharesCapture && runsInScope(findings[0].handler.span, context))) return null;
+    const planned = planExplicit(findings, byTransaction, context);
+    const { result } = planned;
+    if (context.form === 'explicit') return { ...planned, isFinal: true };
+    if (result.kind !== 'edits')
+      return { ...planned, isFinal: result.kind !== 'skip' || FINAL.has(result.reason.code) };
+    return isCapturedFirst ? planned : { ...planned, drawback: advantageOfCapture(result, findings, context) };
+  };
+  const captured = (): Attempt => ({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) });
+  const whyCaptured = sharesCapture ? 'Its publisher is captured already.' : undefined;
+  return chooseForm({ isCapturedFirst, whyCaptured, captured, explicit, refusal: withExplicitCause }, context);
+}
+
+/** Returns the contexts to plan with, in order, after the explicit form has failed the type check. */
+export function fallbacksOf(to: RewriteStage, context: CodemodContext): readonly CodemodContext[] {
+  const { aggregate, form } = context;
+  return [
+    // Only the aggregate's id is inferred from names. Where its type does not fit, the event's own id does.
+    ...(aggregate.id === null ? [{ ...context, aggregate: { ...aggregate, infer: false } }] : []),
+    ...(to === 'dual-publish' && form === null ? [{ ...context, form: 'captured' } as const] : []),
+  ];
 }
 
 /** Returns why the captured form is better than these edits of the explicit one, or null. */
-function advantageOfCapture(edits: readonly Edit[], findings: HandlerFindings, context: CodemodContext): string | null {
+function advantageOfCapture(
+  { edits, unresolvedRouteIn }: CodemodResult & { readonly kind: 'edits' },
+  findings: HandlerFindings,
+  context: CodemodContext,
+): string | null {
   // The explicit form ends by removing the call of a wrapper, and may leave a route for the user to write.
-  if (edits.some(addsUnresolvedRoute) || !onlyPublishes(findings, context))
+  if (unresolvedRouteIn !== undefined || !onlyPublishes(findings, context))
     return 'It keeps what the publisher does besides, and takes the destination from the call.';
   const indented = edits.filter(({ text }) => /^[ \t]+$/.test(text)).length;
   const hasAggregate = context.aggregate.id !== null || context.aggregate.type !== null;
   return indented > MAX_INDENTED_LINES && !hasAggregate ? 'It keeps the diff short.' : null;
-}
-
-const NOT_FOR_EXPLICIT = 'The explicit form does not know its language, ORM or client.';
-
-/** Only the explicit form takes an aggregate from the command line. */
-function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
-  const own = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
-  return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
-}
-
-/** Returns the captured form's plan, unless that refuses, or asks about, what the explicit form can rewrite. */
-function orExplicit(captured: Planned, planOther: () => Planned | null): Planned {
-  const { result } = captured;
-  if (result.kind !== 'blocked' && result.kind !== 'skip') return captured;
-  const explicit = planOther();
-  const why =
-    result.kind === 'skip'
-      ? result.reason.message
-      : (result.reasons[0]?.message ?? `The captured one asks: ${result.questions[0]?.text ?? ''}`);
-  return explicit?.result.kind === 'edits'
-    ? withNote(explicit, `This is the explicit form, unlike the rest of the service. ${why}`)
-    : withExplicitCause(captured, explicit);
 }
 
 /** Only the explicit form takes a transaction with options, so its refusal is the one that the owner can act on. */
@@ -157,19 +137,6 @@ function withExplicitCause(captured: Planned, explicit: Planned | null): Planned
     isOfOptions(each) ? { ...each, message: `${each.message} ${cause}` } : each,
   );
   return { codemod, result: { ...result, reasons } };
-}
-
-function asCaptured(planned: Planned, why: string, { form, service }: CodemodContext): Planned {
-  const isOther = form === null && service.form === 'explicit';
-  return isOther ? withNote(planned, `This is the captured form, unlike the rest of the service. ${why}`) : planned;
-}
-
-function withNote({ codemod, result }: Planned, note: string): Planned {
-  return { codemod, result: result.kind === 'edits' ? { ...result, followUps: [...result.followUps, note] } : result };
-}
-
-function addsUnresolvedRoute({ text }: Edit): boolean {
-  return /transport: ['"]unresolved['"], note/.test(text);
 }
 
 /** Whether an earlier rewrite has captured the call of the client. */
@@ -225,7 +192,7 @@ function guardStage(findings: HandlerFindings, to: RewriteStage): void {
     );
 }
 
-/** What carries the event must be something that a relay can hand it to. */
+/** Refuses a bus that a relay cannot publish to, and a publish in a hook of the ORM. */
 function guardBus({ handler, publish, writes }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
   if (publish.transport === 'in-process')
@@ -270,7 +237,7 @@ function guardRoute({ handler, publish, stage, confidence }: Finding): void {
     refuse('no-codemod', `'${publish.bus}' ${at} is a bus whose publishes no codemod rewrites yet. ${byHand}`);
 }
 
-/** What stands for the write in a finding at a hook: nothing is called there, whatever the name. */
+/** The ORMs' hooks. A finding in one has the hook's name as the operation of its write. */
 const hookNames: ReadonlySet<string> = new Set(
   adapters.flatMap(({ name: orm, hooks = [], hookCalls = [] }) =>
     [...hooks, ...hookCalls.flatMap(({ events }) => Object.values(events))].map(({ name }) => `${orm}.${name}`),
@@ -324,9 +291,8 @@ export function planInbox(subscriber: Subscriber, context: CodemodContext): Plan
   }
 }
 
-/** In the service's form where that applies, else in the other one. */
 function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planned {
-  const { name, file, line, bus, via } = subscriber;
+  const { file, bus, via } = subscriber;
   if (isPhp(file)) return withMove(planPhpInbox(subscriber, context), subscriber, context);
   const isForExplicit =
     context.form === 'explicit' ||
@@ -336,14 +302,28 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
       context.service.orm === 'typeorm' &&
       !isJavaScript(file));
   const codemod = isForExplicit ? subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]) : undefined;
-  const explicit =
-    codemod === undefined
-      ? null
-      : { codemod: codemod.id, result: withExplicitCode(codemod.plan(subscriber, context), context, 'inbox') };
   const isCapturedFirst = prefersCaptured(context);
-  if (explicit !== null && !isCapturedFirst && (explicit.result.kind !== 'skip' || context.form === 'explicit'))
-    return explicit;
-  const result = guarded(() => {
+  const explicit = (): Attempt | null => {
+    if (codemod === undefined) return null;
+    const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
+    return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
+  };
+  const captured = (): Attempt => ({ codemod: inboxScope.id, result: planInboxScope(subscriber, context) });
+  const refusal = (planned: Planned, other: Planned | null): Planned => {
+    const { result } = planned;
+    if (result.kind === 'skip') return { codemod: other?.codemod ?? null, result };
+    // This refusal says exactly how to ask the inbox by hand.
+    const advice = other?.result.kind === 'skip' ? other.result.reason : null;
+    if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
+      return { ...planned, result: { ...result, reasons: [advice, ...result.reasons] } };
+    return isCapturedFirst ? withExplicitCause(planned, other) : planned;
+  };
+  return chooseForm({ isCapturedFirst, captured, explicit, refusal }, context);
+}
+
+function planInboxScope(subscriber: Subscriber, context: CodemodContext): CodemodResult {
+  const { name, file, line, bus } = subscriber;
+  return guarded(() => {
     guardSubscriber(subscriber, context);
     if (context.idempotent === null && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
       refuse(
@@ -352,14 +332,6 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
       );
     return inboxScope.plan(subscriber, context);
   });
-  // This refusal says exactly how to ask the inbox by hand.
-  const advice = explicit?.result.kind === 'skip' ? explicit.result.reason : null;
-  if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
-    return { codemod: inboxScope.id, result: { ...result, reasons: [advice, ...result.reasons] } };
-  const captured = { codemod: result.kind === 'skip' ? (explicit?.codemod ?? null) : inboxScope.id, result };
-  return isCapturedFirst
-    ? orExplicit(captured, () => explicit)
-    : asCaptured(captured, advice?.message ?? NOT_FOR_EXPLICIT, context);
 }
 
 const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];

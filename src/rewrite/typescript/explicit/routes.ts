@@ -17,8 +17,8 @@ export interface NewRoute {
   readonly handler: string;
 }
 
-/** Adds routes to the object literal `routes`. An equal one is left alone, a different one refuses. */
-export function addRoutes(edits: EditSet, file: string, routes: readonly NewRoute[]): void {
+/** Adds routes to the object literal `routes`, and returns the new ones. Refuses if a type has a different route. */
+export function addRoutes(edits: EditSet, file: string, routes: readonly NewRoute[]): readonly NewRoute[] {
   const literal = routesLiteral(edits.open(file).source);
   if (literal === null)
     refuse(
@@ -54,7 +54,7 @@ export function addRoutes(edits: EditSet, file: string, routes: readonly NewRout
         group.map((route) => `${style.eol}${style.indent}${entryOf(route)},`).join(''),
       );
   const entry = slots.get(null)?.map(entryOf).join(`,${style.eol}${style.indent}`);
-  if (entry === undefined) return;
+  if (entry === undefined) return added;
   if (last === undefined) {
     if (/\/\/|\/\*/.test(text)) edits.insert(file, literal.getEnd() - 1, `${style.indent}${entry},${style.eol}`);
     else
@@ -68,6 +68,11 @@ export function addRoutes(edits: EditSet, file: string, routes: readonly NewRout
   } else {
     edits.insert(file, last.getEnd(), `,${style.eol}${style.indent}${entry}${style.trailingComma}`);
   }
+  return added;
+}
+
+export function isUnresolved(fields: RouteFields): boolean {
+  return fields[0]?.[1] === 'unresolved';
 }
 
 function routesLiteral(source: ts.SourceFile): ts.ObjectLiteralExpression | null {
@@ -89,7 +94,7 @@ function keyText(name: ts.PropertyName): string {
 /** A route that the user resolved by hand stays; so does a known one when this publish can't tell. */
 function guardSame(file: string, type: string, existing: ts.ObjectLiteralElementLike, fields: RouteFields): void {
   const value = ts.isPropertyAssignment(existing) ? unwrap(existing.initializer) : null;
-  if (fields[0]?.[1] === 'unresolved' || value === null || !ts.isObjectLiteralExpression(value)) return;
+  if (isUnresolved(fields) || value === null || !ts.isObjectLiteralExpression(value)) return;
   const read = new Map(
     value.properties.flatMap((property) =>
       ts.isPropertyAssignment(property) ? [[keyText(property.name), unwrap(property.initializer)] as const] : [],

@@ -23,7 +23,7 @@ import { eventName, aggregateOf, routeEntry, type Aggregate, type EventName } fr
 import { planSendNote, type SendNote } from '../message/note-send.js';
 import { readPublish, type PublishSite, type ReadPublishOptions } from '../message/publish.js';
 import { guardUnchangedBehind } from '../message/stability.js';
-import { addRoutes } from '../routes.js';
+import { addRoutes, isUnresolved } from '../routes.js';
 import { withoutExtension } from '../../../../generate/code/layout.js';
 import { generatedSpecifier, withExplicitCode } from '../../trace/generated-imports.js';
 import { hasTableCode, importedFile, missingTableCode } from '../../../../generate/code/table-code.js';
@@ -174,6 +174,8 @@ export interface PlannedEvent {
   readonly variable: string;
   readonly aggregate: Aggregate;
   readonly note: SendNote;
+  /** True if the rewrite adds a route for it that the user has to fill in. */
+  readonly needsRoute: boolean;
 }
 
 /** Names the events of a handler, finds their aggregates, and records their routes. */
@@ -197,8 +199,12 @@ export function planEvents(code: HandlerCode): readonly PlannedEvent[] {
     fields: routeEntry(site.finding, site.options, context),
     handler: code.name,
   }));
-  addRoutes(edits, `${context.service.outbox}/routes.ts`, routes);
-  return events;
+  const unresolved = addRoutes(edits, routesFile(context), routes).filter(({ fields }) => isUnresolved(fields));
+  return events.map((event) => ({ ...event, needsRoute: unresolved.some(({ type }) => type === event.name.type) }));
+}
+
+function routesFile({ service }: CodemodContext): string {
+  return `${service.outbox}/routes.ts`;
 }
 
 /** `save` gives back the entity; a function of the project does when it is declared to return it. */
@@ -224,7 +230,9 @@ export function finishHandler(
     );
   const unseen = unseenFieldNotes(new Code(code.context), code.findings);
   const followUps = [...notes, ...withoutId, ...unseen, ...new Set(events.flatMap(({ note }) => note.followUps))];
-  return withExplicitCode({ kind: 'edits', edits: finishEdits(code.edits), followUps }, code.context, 'outbox');
+  const unresolvedRouteIn = events.some(({ needsRoute }) => needsRoute) ? routesFile(code.context) : undefined;
+  const edits = finishEdits(code.edits);
+  return withExplicitCode({ kind: 'edits', edits, followUps, unresolvedRouteIn }, code.context, 'outbox');
 }
 
 /** Imports a function from a file of the service's outbox folder. */
