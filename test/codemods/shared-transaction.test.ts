@@ -86,6 +86,10 @@ test.each([
     "for (const each of ids) await db.raw('UPDATE orders SET a = ? WHERE id = ?', [id, each]);",
     'deadlock?',
   ],
+  ...[
+    ['pg', 'MERGE INTO orders USING (SELECT ? AS id) given ON orders.id = given.id WHEN MATCHED THEN DELETE'],
+    ['mysql2', 'REPLACE INTO orders (id) VALUES (?)'],
+  ].map(([client, sql]) => [sql, client, `for (const each of ids) await db.raw('${sql}', [each]);`, 'deadlock?']),
   ['rows in parallel', 'pg', `await Promise.all(ids.map(async (each) => { ${update('each')} }));`, 'deadlock?'],
   ['one row twice', 'pg', update('id') + update('id'), ''],
   ['one of two rows', 'pg', `if (other) { ${update('other')} } else { ${update('id')} }`, ''],

@@ -48,6 +48,7 @@ const postgresCases: readonly Case[] = [
   { name: 'a statement and the entity of its row', body: `${credit('$a')} ${load('$it', '$a')} $it->add(1); ${FLUSH}`, outcome: '' },
   { name: 'statements in two branches', body: `if ($a > $b) { ${credit('$a')} } else { ${credit('$b')} }`, outcome: '' },
   { name: 'statements in one transaction', body: own(`${credit('$a')} ${credit('$b')}`), outcome: '' },
+  { name: 'a REPLACE for each row', body: `foreach ([$a, $b] as $id) { $this->db->executeStatement('REPLACE INTO account (id) VALUES (?)', [$id]); }`, outcome: 'deadlock?' },
   { name: 'a statement for each row', body: `foreach ([$a, $b] as $id) { ${credit('$id')} }`, outcome: 'deadlock?' },
   { name: 'one flush after a loop', body: `foreach ($ids as $id) { ${load('$it', '$id')} $it->add(1); } ${FLUSH}`, outcome: '' },
   { name: 'a child before its parent', body: `${CHILD} ${FLUSH} $from->add(1); ${FLUSH}`, outcome: '' },

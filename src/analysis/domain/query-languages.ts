@@ -1,12 +1,12 @@
 import type { WriteMatcher } from '../../adapters/adapter.js';
-import { changesRows, isUntold, tableOf } from './sql.js';
+import { changesRows, hasUnknownEffects, tableOf } from '../../sql/statements.js';
 
-/** What the text of a statement tells. */
+/** Reads the statements of one query language. */
 export interface QueryLanguage {
   /** Whether it changes stored data. */
   changes(text: string): boolean;
-  /** Whether it does not tell what it does. */
-  isUntold(text: string): boolean;
+  /** True for dynamic statements and procedure calls. */
+  hasUnknownEffects(text: string): boolean;
   /** The table, label or collection that it is about; null: it names none. */
   targetOf(text: string): string | null;
 }
@@ -29,15 +29,15 @@ function isHole(text: string): boolean {
 }
 
 const languages: Readonly<Record<NonNullable<WriteMatcher['language']> | 'sql', QueryLanguage>> = {
-  sql: { changes: changesRows, isUntold, targetOf: tableOf },
+  sql: { changes: changesRows, hasUnknownEffects, targetOf: tableOf },
   cypher: {
     changes: (text) => CYPHER.test(plain(text)),
-    isUntold: isHole,
+    hasUnknownEffects: isHole,
     targetOf: (text) => LABEL.exec(plain(text))?.[1] ?? null,
   },
   aql: {
     changes: (text) => AQL.test(plain(text)),
-    isUntold: isHole,
+    hasUnknownEffects: isHole,
     targetOf: (text) => /^\w+$/.exec(AQL.exec(plain(text))?.[1] ?? '')?.[0] ?? null,
   },
 };

@@ -1,4 +1,4 @@
-import { changesRows, isStatement } from './sql.js';
+import { changesRows, isStatement } from '../../sql/statements.js';
 import { alternatives, mayVary, union, UNKNOWN, varying, type Value } from './values.js';
 
 /** A text of which nothing is known. */

@@ -3,7 +3,7 @@ import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import type { ClassRef } from '../symbols/program.js';
 import type { Transaction, TransactionRef, WriteEffect } from './effects.js';
 import { keysAmong, valueKey } from './keys.js';
-import { changesRows } from './sql.js';
+import { changesRows } from '../../sql/statements.js';
 
 /** What an expression is, as far as the code tells. */
 export type Value =

@@ -79,7 +79,7 @@ export function readChain(
   for (const link of links) readLink(state, verb, link);
   return {
     verb,
-    where: state.isUntold ? null : [...state.where.keys()],
+    where: state.hasUnknownCondition ? null : [...state.where.keys()],
     compared: state.where,
     order: state.order ?? (state.isOpen === true ? null : []),
     isLimited: state.isLimited || (state.isOpen === true ? null : false),
@@ -106,7 +106,7 @@ export function readValues(
 function emptyReading(given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>): Reading {
   return {
     where: new Map(),
-    isUntold: false,
+    hasUnknownCondition: false,
     order: null,
     isLimited: false,
     isClaim: false,
@@ -122,9 +122,9 @@ interface Reading {
   readonly isEntity: (arg: Expression) => boolean;
   readonly lookup: Lookup;
   readonly textOf: (e: Expression) => string;
-  /** Part of the condition is not told. */
-  isUntold: boolean;
-  /** The options are not told. */
+  /** True if the source does not show all of the condition. */
+  hasUnknownCondition: boolean;
+  /** True if the source does not show the options. */
   isOpen?: boolean;
   order: string[] | null;
   isLimited: boolean;
@@ -221,7 +221,7 @@ function readWhere(state: Reading, args: readonly Expression[], method: string):
   else if (first.kind === 'object') readCondition(state, first.properties);
   else if (first.kind === 'call') readComparison(state, first);
   else if (first.kind === 'array') first.items.forEach((item) => readWhere(state, [state.lookup(item)], method));
-  else if (first.kind !== 'number') state.isUntold = true;
+  else if (first.kind !== 'number') state.hasUnknownCondition = true;
 }
 
 /** `where('status', 'pending')`, `whereNull('sent_at')`, `where('o.status = :status', …)`. */
@@ -241,7 +241,7 @@ function readText(state: Reading, text: string, rest: readonly Expression[], met
 function readCondition(state: Reading, properties: readonly PropertyFact[]): void {
   for (const { name, value, key } of properties) {
     const known = name ?? (key === undefined ? null : nameOf(key));
-    if (known === null) state.isUntold = true;
+    if (known === null) state.hasUnknownCondition = true;
     else if (JOINS.has(known.toLowerCase())) readWhere(state, [state.lookup(value)], 'where');
     else state.where.set(snake(known), isAbove(value) ? '>' : literal(state, value));
   }
@@ -256,7 +256,7 @@ function readComparison(state: Reading, call: CallFact): void {
       snake(call.args[0].name),
       /^gte?$/.test(name) ? '>' : /Null$/.test(name) ? 'null' : literal(state, call.args[1]),
     );
-  else state.isUntold = true;
+  else state.hasUnknownCondition = true;
 }
 
 /** `MoreThan(last)`, `{ gt: last }`, `{ $gt: last }`. */

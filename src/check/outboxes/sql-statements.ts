@@ -1,19 +1,9 @@
-import { isStatement } from '../../analysis/domain/sql.js';
+import { isStatement, readHead } from '../../sql/statements.js';
 import { snake, tableName, type Statement } from './statement.js';
 
-/** What SQL says of one table; where it stands is the reader's to add. */
+/** A statement on one table. The caller adds its place in the source. */
 export type SqlStatement = Omit<Statement, 'file' | 'line' | 'at'>;
 
-const NAME = String.raw`((?:"[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[\w$]+)(?:\.(?:"[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[\w$]+))*)`;
-const HEAD = {
-  insert: new RegExp(
-    String.raw`^\s*(?:insert|replace)\s+(?:ignore\s+|or\s+\w+\s+)*(?:into\s+)?${NAME}(?:\s+as\s+\w+)?\s*(?:\(([^)]*)\))?`,
-    'i',
-  ),
-  update: new RegExp(String.raw`^\s*update\s+(?:only\s+)?${NAME}`, 'i'),
-  delete: new RegExp(String.raw`^\s*delete\s+from\s+(?:only\s+)?${NAME}`, 'i'),
-  select: new RegExp(String.raw`^\s*select\b[^]*?\bfrom\s+(?:only\s+)?${NAME}`, 'i'),
-} as const;
 const TAIL = String.raw`(?=\border\s+by\b|\bgroup\s+by\b|\blimit\b|\bfetch\s+(?:first|next)\b|\boffset\b|\bfor\s+(?:no\s+key\s+)?(?:update|share|key)\b|\breturning\b|\bon\s+(?:conflict|duplicate)\b|;|$)`;
 const WHERE = new RegExp(String.raw`\bwhere\b([^]*?)${TAIL}`, 'i');
 const ORDER = new RegExp(String.raw`\border\s+by\b([^]*?)${TAIL}`, 'i');
@@ -23,7 +13,7 @@ const COMPARED =
   /((?:["`\w]+\.)*["`]?[a-z_]\w*["`]?)\s*(=|<>|!=|<=?|>=?|\bis\b|\bnot\s+in\b|\bin\b|\bbetween\b|\bnot\s+like\b|\blike\b)\s*(\(?\s*'[^']*'|[\w.]+)?/gi;
 const NEGATED = /\bnot\s+((?:\w+\.)?[a-z_]\w*)\s*(?:\)|$|\band\b|\bor\b)/gi;
 const BARE = /(?:^|\band\b|\()\s*((?:\w+\.)?[a-z_]\w*)\s*(?=\)|$|\band\b)/gi;
-/** Where a part that is not known is a value. */
+/** A computed part in the position of a value. */
 const VALUES =
   /\bbetween\s+\S+\s+and\s+\$\w+|(?:[=<>,+-]|\b(?:like|interval|between|offset|limit)|\b(?:in|any|all|\w+)\s*\()\s*\$\w+/gi;
 const SETS = /((?:["`\w]+\.)?["`]?[a-z_]\w*["`]?)\s*=\s*('[^']*'|[\w$.:]+)/gi;
@@ -47,11 +37,14 @@ const WORDS = new Set([
   'end',
 ]);
 
-/** The statements about tables in a text of SQL, those in brackets and behind each other included. */
+/** Returns every statement on a table in a text of SQL, including subqueries. */
 export function readSql(text: string): readonly SqlStatement[] {
   if (!isStatement(text)) return [];
   const pieces = piecesOf(text.replace(/--[^\n]*|\/\*[^]*?\*\//g, ' '));
-  const written = new Set(pieces.flatMap((piece) => (/^\s*(?:update|delete)\b/i.test(piece) ? [tableOf(piece)] : [])));
+  const heads = pieces.flatMap((piece) => readHead(piece) ?? []);
+  const written = new Set(
+    heads.flatMap(({ verb, name }) => (verb === 'update' || verb === 'delete' ? tableName(name) : [])),
+  );
   const statements = pieces.flatMap((piece) => readPiece(piece, written));
   const isPurge = (table: string): boolean =>
     statements.some(
@@ -75,12 +68,7 @@ function chosenBy(statement: SqlStatement, all: readonly SqlStatement[]): SqlSta
   return { ...statement, where, compared, order, isLimited, choosing: inner.sql };
 }
 
-function tableOf(piece: string): string | null {
-  const name = (HEAD.update.exec(piece) ?? HEAD.delete.exec(piece))?.[1];
-  return name === undefined ? null : tableName(name);
-}
-
-/** Each statement by itself: what stands in brackets is taken out, the innermost first, and one ends at `;`. */
+/** Splits SQL at `;`, and takes out its subqueries, the innermost first. */
 function piecesOf(sql: string): readonly string[] {
   const found: string[] = [];
   const open: string[] = [''];
@@ -109,9 +97,9 @@ function withoutHead(text: string): string {
 }
 
 function readPiece(piece: string, written: ReadonlySet<string | null>): readonly SqlStatement[] {
-  const verb = (['insert', 'update', 'delete', 'select'] as const).find((each) => HEAD[each].test(piece));
-  if (verb === undefined) return [];
-  const [, name = '', columns = ''] = HEAD[verb].exec(piece) as RegExpExecArray;
+  const head = readHead(piece);
+  if (head === null) return [];
+  const { verb, name, columns } = head;
   const condition = WHERE.exec(piece)?.[1] ?? null;
   const order = ORDER.exec(piece)?.[1];
   const endsOpen = /\$[a-z_]\w*\s*$/i.test(piece.replace(VALUES, ''));

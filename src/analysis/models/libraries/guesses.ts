@@ -3,7 +3,7 @@ import { harmless } from '../../../adapters/harmless.js';
 import { applies } from '../../../core/heuristic.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
-import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
+import { changesRows, isStatement, tableOf } from '../../../sql/statements.js';
 import {
   BUS_OBJECT,
   CACHE_OR_LOGGER,

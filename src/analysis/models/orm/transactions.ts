@@ -1,6 +1,6 @@
 import type { ExternalName, TransactionMatcher } from '../../../adapters/adapter.js';
 import type { Node, Transaction, TransactionRef } from '../../domain/effects.js';
-import { changesRows, transactionControl, writesFirst } from '../../domain/sql.js';
+import { changesRows, transactionControl, writesFirst } from '../../../sql/statements.js';
 import {
   alternatives,
   externalOf,

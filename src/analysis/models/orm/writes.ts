@@ -66,7 +66,8 @@ export function pushWrite(
     const job = stored === undefined ? undefined : state.catalog.jobIn(stored);
     if (
       sql === null &&
-      (statements.length === 0 || statements.some((statement) => statement !== stored && language.isUntold(statement)))
+      (statements.length === 0 ||
+        statements.some((statement) => statement !== stored && language.hasUnknownEffects(statement)))
     )
       noteUnknownSql(frame, call);
     if (stored !== undefined && job !== undefined)

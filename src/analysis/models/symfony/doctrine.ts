@@ -1,5 +1,5 @@
 import { childrenOf, type Node } from '../../domain/effects.js';
-import { changesRows, isUntold, tableOf, transactionControl } from '../../domain/sql.js';
+import { changesRows, hasUnknownEffects, tableOf, transactionControl } from '../../../sql/statements.js';
 import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { chainOf } from '../../interpreter/class-hierarchy.js';
@@ -107,7 +107,7 @@ function queryOf(statement: Value): ExternalValue {
 function runStatement(state: InterpreterState, frame: Frame, { sql }: ExternalValue, call: Call): void {
   const method = call.method ?? '';
   const change = sql?.find(changesRows);
-  const isUnknown = sql === undefined || sql.some(isUntold);
+  const isUnknown = sql === undefined || sql.some(hasUnknownEffects);
   if (change !== undefined || (isUnknown && /^(?:executeStatement|executeUpdate|exec)$/.test(method)))
     frame.nodes.push(toWrite(siteOf(frame, call), method, change === undefined ? null : targetOf(change)));
   else if (isUnknown && method === 'execute') frame.nodes.push(toDoubt(frame, call, 'write'));

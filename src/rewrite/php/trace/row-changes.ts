@@ -2,6 +2,7 @@
 import { oncePerObject } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
+import { findReadTables, findWrite, isUpsert, lockingOf, type SqlWrite } from '../../../sql/statements.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
 import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parameterNames } from '../source/nodes.js';
 import { classAround, type PhpClass } from '../source/project.js';
@@ -87,8 +88,15 @@ function findEntity(code: PhpCode, name: string | null): PhpClass | null {
   return candidates.find(isMapped) ?? code.project.descendants(name).find(isMapped) ?? null;
 }
 
-const WRITE =
-  /\b(INSERT(?:\s+IGNORE)?\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w."`\\]+)|->(insert|update|delete)\(\s*['"]?([\w."`\\:]+)/i;
+const WRITE_CALL = /->(insert|update|delete)\(\s*['"]?([\w."`\\:]+)/i;
+
+/** Returns the first write in a piece of source, be it SQL or a call of DBAL. */
+function firstWriteIn(text: string): Omit<SqlWrite, 'index'> | null {
+  const [sql, call] = [findWrite(text), WRITE_CALL.exec(text)];
+  if (call === null || (sql !== null && sql.index < call.index)) return sql;
+  const [, method = '', table = ''] = call;
+  return { kind: /^insert/i.test(method) && !isUpsert(text) ? 'insert' : 'update', table };
+}
 
 function readStatement(step: Step): RowChange | null {
   const { file, frame } = step;
@@ -97,10 +105,10 @@ function readStatement(step: Step): RowChange | null {
   // A builder or a prepared statement may get its SQL in an earlier statement of the function.
   const text = [expand(step), sourceOf(file, frame.fn)]
     .map((each) => each.replace(/\b(?:self|static)::([A-Z_]+)\b/g, constant))
-    .find((each) => WRITE.test(each));
-  if (text === undefined) return null;
-  const [, sqlVerb, sqlTable, verb = sqlVerb ?? '', table = sqlTable ?? ''] = WRITE.exec(text) ?? [];
-  const kind = /^insert/i.test(verb) && !/\b(?:DO|KEY)\s+UPDATE\b/i.test(text) ? 'insert' : 'update';
+    .find((each) => firstWriteIn(each) !== null);
+  const write = firstWriteIn(text ?? '');
+  if (text === undefined || write === null) return null;
+  const { kind, table } = write;
   const keys = criteriaOf(step, text).map((node) => expand({ ...step, node }));
   return {
     source: step,
@@ -114,15 +122,14 @@ function readStatement(step: Step): RowChange | null {
 }
 
 export function isLockingRead({ kind, file, node }: Step): boolean {
-  return (
-    kind === 'read' && /\bFOR\s+(?:NO\s+KEY\s+)?UPDATE\b(?!\s+SKIP)|\bPESSIMISTIC_WRITE\b/i.test(sourceOf(file, node))
-  );
+  const text = kind === 'read' ? sourceOf(file, node) : '';
+  return lockingOf(text) === 'waits' || /\bPESSIMISTIC_WRITE\b/i.test(text);
 }
 
 /** A read that locks its rows holds them as an update does. */
 function readLock(step: Step): RowChange {
   const text = sourceOf(step.file, step.node);
-  const [, sqlTable, table = sqlTable ?? ''] = /\bFROM\s+([\w."`\\]+)|(\w+)::class/i.exec(text) ?? [];
+  const table = findReadTables(text)[0] ?? /(\w+)::class/i.exec(text)?.[1] ?? '';
   const keys = criteriaOf(step, text)
     .map((node) => expand({ ...step, node }))
     .filter((key) => key.includes('$'));

@@ -2,6 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { findReadTables, findWrite, ignoresDuplicates, isUpsert, lockingOf } from '../../../sql/statements.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
 import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
@@ -22,12 +23,10 @@ export interface RowChange {
   readonly criteria: readonly ts.Node[];
 }
 
-const SQL_WRITE = /\b(INSERT(?:\s+IGNORE)?\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w."`\\]+)/i;
-const UPSERT =
-  /\b(?:DO|KEY)\s+UPDATE\b|\b(?:doUpdateSet|onConflictDoUpdate|onDuplicateKeyUpdate|orUpdate)\(|\.merge\(/i;
-const KEYED =
-  /\bINSERT\s+IGNORE\b|\bDO\s+NOTHING\b|\b(?:doNothing|onConflictDoNothing|ignore|orIgnore|findOrCreate|findCreateFind)\(|\b(?:skip|ignore)Duplicates\b/i;
-const LOCKING = /\bFOR\s+(?:NO\s+KEY\s+)?UPDATE\b|\bfor(?:NoKey)?Update\(|\.for\(.update|\bpessimistic_write\b/i;
+const UPSERT_CALL = /\b(?:doUpdateSet|onConflictDoUpdate|onDuplicateKeyUpdate|orUpdate)\(|\.merge\(/i;
+const KEYED_CALL =
+  /\b(?:doNothing|onConflictDoNothing|ignore|orIgnore|findOrCreate|findCreateFind)\(|\b(?:skip|ignore)Duplicates\b/i;
+const LOCKING_CALL = /\bfor(?:NoKey)?Update\(|\.for\(.update|\bpessimistic_write\b/i;
 const INSERTS = /^(?:insert\w*|create(?:Many\w*)?|bulkCreate|batchInsert|findOrCreate|findCreateFind)$/;
 const UPDATES =
   /^(?:(?:update|patch|delete|upsert)\w*|(?:in|de)crement|del|destroy|remove|(?:soft|native)(?:Delete|Remove|Update))$/;
@@ -39,16 +38,17 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   const index = calls.findIndex((call) => kindOf(code, call) !== null);
   const call = calls[index];
   const text = textOf(code, step.node);
-  const [isUpsert, isKeyed] = [UPSERT.test(text), KEYED.test(text)];
+  const upserts = isUpsert(text) || UPSERT_CALL.test(text);
+  const isKeyed = ignoresDuplicates(text) || KEYED_CALL.test(text);
   if (step.action === 'read') {
     const [first] = calls;
-    if (first === undefined || !LOCKING.test(text)) return null;
-    const table = /\bFROM\s+([\w."`\\]+)/i.exec(statements.join(' '))?.[1];
+    if (first === undefined || (lockingOf(text) === null && !LOCKING_CALL.test(text))) return null;
+    const [table] = findReadTables(statements.join(' '));
     const criteria = table === undefined ? criteriaOf(calls) : parametersAfterWhere(calls, statements);
     return { step, kind: 'update', isKeyed, table: normalize(table ?? tableOf(first, calls)), criteria };
   }
   if (call !== undefined) {
-    const kind = isUpsert || savesLoadedRow(code, step, call) ? 'update' : (kindOf(code, call) ?? 'update');
+    const kind = upserts || savesLoadedRow(code, step, call) ? 'update' : (kindOf(code, call) ?? 'update');
     const receiver = receiverOf(call);
     // An instance belongs to the model that has loaded it.
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
@@ -57,15 +57,10 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : tableOf(call, calls);
     return { step, kind, isKeyed, table: normalize(table), criteria: criteriaOf(calls) };
   }
-  const [, verb, table] = statements.map((each) => SQL_WRITE.exec(each)).find((each) => each !== null) ?? [];
-  if (verb === undefined || table === undefined) return null;
-  return {
-    step,
-    kind: /^insert/i.test(verb) && !isUpsert ? 'insert' : 'update',
-    isKeyed,
-    table: normalize(table),
-    criteria: parametersAfterWhere(calls, statements),
-  };
+  const write = statements.map(findWrite).find((each) => each !== null);
+  if (write === undefined) return null;
+  const kind = upserts ? 'update' : write.kind;
+  return { step, kind, isKeyed, table: normalize(write.table), criteria: parametersAfterWhere(calls, statements) };
 }
 
 /** Returns the text of a query, with the SQL that it is given. */
@@ -76,8 +71,7 @@ export const textOf = oncePerView((code: Code, node: ts.Expression): string =>
 /** Returns the tables that a read names, as `RowChange.table` has them. */
 export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
-  const sql = statementsOf(code, node).join(' ');
-  const inSql = [...sql.matchAll(/\b(?:FROM|JOIN)\s+([\w."`\\]+)/gi)].map(([, table = '']) => table);
+  const inSql = findReadTables(statementsOf(code, node).join(' '));
   return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalize);
 });
 
