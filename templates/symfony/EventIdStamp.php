@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
+use App\Outbox\Runtime\EventId;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /**

@@ -2,8 +2,8 @@
 
 declare(strict_types=1);
 
-use App\Outbox\Messenger\OutboxMiddleware;
-use App\Outbox\Messenger\OutboxSendersLocator;
+use App\Outbox\Runtime\Messenger\OutboxMiddleware;
+use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\DependencyInjection\ServiceLocator;
@@ -20,7 +20,7 @@ return static function (ContainerConfigurator $container): void {
 
     // The exclusion leaves each interface one implementation, which Symfony then autowires.
     $services->load('App\\Outbox\\', '../../src/Outbox/')
-        ->exclude('../../src/Outbox/Testing/');
+        ->exclude('../../src/Outbox/Runtime/Testing/');
 
     // Inside dualPublish() or storeOnly(), hands messages to the outbox in place of their transports.
     $services->set('outbox.senders_locator', OutboxSendersLocator::class)

@@ -8,18 +8,18 @@ services:
     App\Outbox\:
         resource: '../../src/Outbox/'
         # This leaves each interface one implementation, which Symfony then autowires.
-        exclude: '../../src/Outbox/Testing/'
+        exclude: '../../src/Outbox/Runtime/Testing/'
 
     # Inside dualPublish() or storeOnly(), hands messages to the outbox in place of their transports.
     outbox.senders_locator:
-        class: App\Outbox\Messenger\OutboxSendersLocator
+        class: App\Outbox\Runtime\Messenger\OutboxSendersLocator
         decorates: messenger.senders_locator
         arguments:
             $outboxSenders: '@outbox.senders_locator.inner'
 
     # On every bus: gives the inbox the id of a received message, and sends what waited for a commit.
     outbox.middleware:
-        class: App\Outbox\Messenger\OutboxMiddleware
+        class: App\Outbox\Runtime\Messenger\OutboxMiddleware
         decorates: messenger.middleware.dispatch_after_current_bus
         arguments:
             $inner: '@outbox.middleware.inner'

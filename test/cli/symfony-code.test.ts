@@ -247,7 +247,13 @@ describe('a new project with one route, an inbox and a relay', () => {
         .map((file) => path.basename(file))
         .sort();
     expect(parts()).toEqual(['outbox-relay.supervisord.conf']);
-    expect(shop.files(/\.php$/).filter((file) => shop.read(file).includes('ClientCall'))).toEqual([]);
+    // A team's own implementation of the interface must not need the method.
+    expect(
+      shop
+        .files(/(?:Methods|Interface)\.php$/)
+        .map(shop.read)
+        .join(''),
+    ).not.toMatch(/publishWith|ClientMethods/);
 
     await shop.run('relay', '--with', 'ordering', '--write');
     shop.remove('src/Outbox/Runtime/Relay/OrderedRows.php');
@@ -259,12 +265,33 @@ describe('a new project with one route, an inbox and a relay', () => {
       'OrderedRows.php',
       'outbox-relay.supervisord.conf',
     ]);
-    expect(shop.read('src/Outbox/Runtime/Outbox.php')).toContain('function publishWith(');
+    expect(shop.read('src/Outbox/OutboxInterface.php')).toContain('ClientMethods');
   });
 });
 
+test.each([
+  [[], []],
+  [
+    ['--table', 'seen'],
+    ['--table', 'events', '--columns', 'debezium'],
+  ],
+])('the run time is a copy of the package, with the flags %j and %j', async (inbox, outbox) => {
+  const shop = project();
+  await shop.run('migration', 'inbox', ...inbox, '--write');
+  await shop.run('migration', 'outbox', ...outbox, '--write');
+  await shop.run('relay', '--with', 'leader', '--force', 'no handler yet', '--write');
+  const source = readTree('packages/runtime-php/src');
+  const copy = readTree(path.join(shop.root, placed.runtime));
+  expect(copy.has('Relay/LockLeader.php')).toBe(true);
+  expect([...copy.keys()].filter((name) => name.endsWith('.php') && copy.get(name) !== source.get(name))).toEqual([]);
+  expect(shop.read('src/Outbox/StorageSettings.php')).toMatch(
+    outbox.length === 0 ? /'outbox'[^]*'message_type'[^]*'inbox'/ : /'events'[^]*'type'[^]*'seen'/,
+  );
+  expect((await shop.run('update')).stdout).toContain('up to date');
+});
+
 test('no class of the templates has a line of more than 120 characters', () => {
-  const long = [...readTree('templates/symfony')].filter(
+  const long = [...readTree('templates/symfony'), ...readTree('packages/runtime-php')].filter(
     ([file, text]) => file.endsWith('.php') && /.{121}/.test(text),
   );
   expect(long.map(([file]) => file)).toEqual([]);

@@ -86,12 +86,12 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   const planned = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
   const plan = withOrmDependency(request, await withEntry(context, request, await withJoin(context, request, planned)));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
+  const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(
     request,
     await formatNewChanges(context.workspace, plan.changes),
-    await recordCode(request, plan),
+    await recordCode({ ...request, workspace: withChanges(request.workspace, symfony.changes) }, plan),
   );
-  const symfony = checkSymfonyCode(request, plan);
   const compiler =
     plan.code.length > 0 && plan.changes.length > 0 && service.orm !== 'doctrine'
       ? planCompiler(context.workspace, service)

@@ -2,7 +2,8 @@ import path from 'node:path';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { outboxNamespace } from '../../generate/symfony/application.js';
+import { planTableSettings } from '../../generate/symfony/settings.js';
+import { hasSymfonyCode, outboxNamespace } from '../../generate/symfony/application.js';
 import { describeStampRisk } from '../../generate/symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
@@ -26,8 +27,12 @@ export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan)
       ? []
       : { code: 'kernel-skipped', message: `One kernel gets no ${request.role}: ${lack.text}, if it needs one.` },
   );
+  const { workspace, service, config, role } = request;
+  const settings = hasSymfonyCode(workspace, service, role)
+    ? []
+    : planTableSettings({ workspace, service, tables: config.tables }, role);
   return {
-    changes,
+    changes: [...changes, ...settings],
     refusals: [...foreignFiles(request, plan), ...olderSharedCode(request, plan)],
     followUps: [...problems, ...skipped, ...findManualSteps(request, plan)],
   };

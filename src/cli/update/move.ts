@@ -5,10 +5,11 @@ import { ownRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
+import { chain, withChanges } from '../join.js';
 import type { UpdateOptions } from '../options.js';
 import { planNodeMove } from './move-node.js';
-import type { UpdatePlan } from './plan.js';
-import { planSymfonyMove } from './move-symfony.js';
+import { planUpdate, type UpdatePlan } from './plan.js';
+import { planSymfonyMove } from '../../generate/legacy/symfony/move.js';
 
 /** Returns the service with its run time where it belongs; null if it is there. */
 export function findMove(
@@ -33,8 +34,14 @@ export async function planMove(
   options: UpdateOptions,
 ): Promise<(UpdatePlan & { readonly service: ServiceConfig }) | null> {
   const to = findMove(context, from, options);
-  const plan = from.orm === 'doctrine' ? planSymfonyMove : planNodeMove;
-  return to === null ? null : { service: to, ...(await plan(context, { from, to, generated }, options)) };
+  if (to === null) return null;
+  if (from.orm !== 'doctrine')
+    return { service: to, ...(await planNodeMove(context, { from, to, generated }, options)) };
+  const plan = await planSymfonyMove(context, { from, to, generated }, options, async (changes, record) => {
+    const updated = await planUpdate({ ...context, workspace: withChanges(context.workspace, changes) }, to, record);
+    return { ...updated, changes: chain(changes, updated.changes) };
+  });
+  return { service: to, ...plan };
 }
 
 export function offerMove({ name, runtime = '' }: ServiceConfig): string {

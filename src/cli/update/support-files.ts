@@ -2,6 +2,7 @@ import path from 'node:path';
 import { hasTemplate } from '../../generate/code/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
+import { hasPackageFile } from '../../workspace/package.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -26,7 +27,7 @@ export function recordSupportFiles(
         ({ file, name }) =>
           isRuntimeFile(service, file) ||
           hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) ||
-          hasTemplate(`symfony/${name}`),
+          hasPackageFile(`packages/runtime-php/src/${name}`),
       );
     const generated = own.length === 0 ? null : readGenerated(workspace, service);
     if (generated === null) return [];

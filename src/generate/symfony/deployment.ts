@@ -4,6 +4,7 @@ import { joinPath } from '../../workspace/paths.js';
 import { renderPurgeUnits, unitName } from '../code/deployment.js';
 import { readTemplate } from '../code/files.js';
 import type { SymfonyTarget } from './place.js';
+import { mustReplace } from './sources.js';
 
 /** The alert rules and the dashboard are those of Node's relay, which has the same metrics. */
 const units = [
@@ -18,10 +19,13 @@ const units = [
 export function renderSymfonyDeployment({ service, tables }: SymfonyTarget): NewFile[] {
   const script = readTemplate('symfony/deploy/outbox-purge.sh');
   return [
-    ...renderPurgeUnits(service, tables.partitions === 'procedure' ? script : script.replace(/^.*:rotate .*\n/m, '')),
+    ...renderPurgeUnits(
+      service,
+      tables.partitions === 'procedure' ? script : mustReplace(script, /^.*:rotate .*\n/m, ''),
+    ),
     ...units.map((unit) => ({
       file: joinPath(service.root, 'deploy', path.posix.basename(unit)),
-      content: readTemplate(unit).replaceAll('example-service', unitName(service.name)),
+      content: mustReplace(readTemplate(unit), 'example-service', unitName(service.name)),
     })),
   ];
 }

@@ -1,14 +1,13 @@
-// The templates are written for the flat layout of earlier releases. A class is named here by its path in that layout,
-// such as `Relay/Relay.php`.
+// A class is named by its path without `Runtime/`, such as `Relay/Relay.php`.
 import type { ServiceConfig } from '../../core/config.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 export type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
-/** What is the same in both layouts: the team's classes, those that handlers import, and those that rows or messages name. */
+/** The team's classes, those that handlers import, and those that rows or messages name. */
 const OUTSIDE_RUNTIME =
-  /^(?:Routes|Events|OutboxSettings|OutboxInterface|InboxInterface|BeforeCommit|ClientCall|EventIdStamp)\b/;
+  /^(?:Routes|Events|OutboxSettings|StorageSettings|OutboxInterface|InboxInterface|BeforeCommit|ClientCall|EventIdStamp)\b/;
 
 export function isRuntimeClass(name: string): boolean {
   return !OUTSIDE_RUNTIME.test(name);
@@ -25,9 +24,4 @@ export function classFile(service: Placed, name: string): string {
 
 export function readClass(workspace: Pick<Workspace, 'read'>, service: Placed, name: string): string | null {
   return workspace.read(classFile(service, name));
-}
-
-/** Returns the file that defines `SKIPPED_TRANSPORTS`. */
-export function skippedTransportsFile(service: Placed): string {
-  return classFile(service, service.runtime === undefined ? 'Messenger/EventIdSubscriber.php' : 'OutboxSettings.php');
 }

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { TableRole } from '../../sql/tables.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { ALWAYS_IN_FLAT } from '../legacy/symfony/flat.js';
 import { placedName, readClass } from './layout.js';
 import type { SymfonyTarget } from './place.js';
 
@@ -20,9 +21,6 @@ export const testClasses = {
   inbox: ['SelfTest/InboxChecks.php', 'SelfTest/Probe.php', 'SelfTest/TestCommand.php'],
 } as const;
 
-/** What the flat layout has whether it is used or not. */
-const ALWAYS_IN_FLAT = /^(?:ClientCall|Testing\/\w+|Relay\/OrderedRows|Relay\/BackPressure)\.php$/;
-
 type Part = readonly [string, ...string[]];
 
 const CLIENTS = /\b(?:AMQPExchange\b|(?:PhpAmqpLib|OldSound|Enqueue|Interop)\\)|box->publishWith\(/;
@@ -31,7 +29,7 @@ const CLIENTS = /\b(?:AMQPExchange\b|(?:PhpAmqpLib|OldSound|Enqueue|Interop)\\)|
 const CALLED: Readonly<Record<TableRole, readonly { readonly names: Part; readonly sign: RegExp }[]>> = {
   outbox: [
     { names: ['BeforeCommit.php', 'Doctrine/FlushTransaction.php'], sign: /\bfunction\s+postFlush\s*\(/ },
-    { names: ['ClientCall.php'], sign: CLIENTS },
+    { names: ['ClientCall.php', 'ClientMethods.php'], sign: CLIENTS },
     { names: ['Routing/ConfirmedCalls.php'], sign: CLIENTS },
     { names: ['Testing/InMemoryOutbox.php'], sign: /\bInMemoryOutbox\b/ },
   ],
@@ -86,11 +84,4 @@ export function hasClass({ workspace, service, recorded }: SymfonyTarget, name: 
 
 function ifPresent(target: SymfonyTarget, names: Part): readonly string[] {
   return hasClass(target, names[0]) ? names : [];
-}
-
-/** Removes `publishWith`, the only user of `ClientCall`. */
-export function withoutClientCalls(text: string): string {
-  return text
-    .replace(/^(?: {4}\/\*\*\n(?: {5}\*.*\n)+)? {4}public function publishWith\(.*(?:;|\n {4}\{[^]*?\n {4}\})\n\n/m, '')
-    .replace(/^use .*\\ClientCall;\n/m, '');
 }

@@ -1,21 +1,24 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { displayName, tableName } from '../../sql/identifiers.js';
-import { withOwnColumns, type TableRole } from '../../sql/tables.js';
+import type { TableRole } from '../../sql/tables.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { unitName } from '../code/deployment.js';
-import { readTemplate } from '../code/files.js';
+import { keepRowName, NEVER_IN_FLAT, renderFlatClass } from '../legacy/symfony/flat.js';
 import { withChosenUnits, type UnitWishes } from '../code/relay-units.js';
-import { hasEventEntity, outboxNamespace } from './application.js';
-import { hasClass, optionalClasses, optionalRelayClasses, testClasses, withoutClientCalls } from './optional-parts.js';
+import { outboxNamespace } from './application.js';
+import { hasClass, optionalClasses, optionalRelayClasses, testClasses } from './optional-parts.js';
 import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
 import { renderSymfonyDeployment } from './deployment.js';
 import { classFile, placedName } from './layout.js';
-import { readSplitTemplate } from './split.js';
+import { fillSettings } from './settings.js';
+import { mustReplace, readSource } from './sources.js';
 import { sortImports } from './import-order.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
+  '.gitattributes',
+  'README.md',
+  'OutboxSettings.php',
+  'StorageSettings.php',
   'EventId.php',
   'EventIdStamp.php',
   'Command/NumberOption.php',
@@ -39,6 +42,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
   outbox: [
     'Outbox.php',
     'OutboxInterface.php',
+    'OutboxMethods.php',
     'Payload/Decoder.php',
     'Payload/Encoder.php',
     'Routing/NestedClasses.php',
@@ -58,6 +62,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
   inbox: [
     'Inbox.php',
     'InboxInterface.php',
+    'InboxMethods.php',
     'Command/InboxMetricsCommand.php',
     'Command/InboxPurgeCommand.php',
     'Doctrine/InboxTable.php',
@@ -82,13 +87,6 @@ const relay = [
   'Relay/Sampling.php',
 ];
 
-/** What only the layout with `Runtime/` has. */
-const split = {
-  shared: ['OutboxSettings.php', 'README.md', '.gitattributes'],
-  outbox: ['OutboxMethods.php'],
-  inbox: ['InboxMethods.php'],
-};
-
 /** A Symfony service, and the tables that its code is written for. */
 export interface SymfonyTarget {
   readonly workspace: Workspace;
@@ -102,11 +100,7 @@ export interface SymfonyTarget {
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  const optional = [
-    ...optionalClasses(target, role),
-    ...(target.service.runtime === undefined ? [] : [...split.shared, ...split[role]]),
-  ];
-  return [...placeClasses(target, [...shared, ...own[role], ...optional]), ...placeWiring(target)];
+  return [...placeClasses(target, [...shared, ...own[role], ...optionalClasses(target, role)]), ...placeWiring(target)];
 }
 
 function placeWiring({ workspace, service, wiring = [usualWiring(workspace, service)] }: SymfonyTarget): NewFile[] {
@@ -130,10 +124,10 @@ export function renderSymfonyRelay(target: SymfonyTarget, wishes: UnitWishes = {
   ];
 }
 
-/** Returns the outbox's or the inbox's part of `app:outbox:test`. The flat layout has none. */
+/** Returns the outbox's or the inbox's part of `app:outbox:test`. */
 export function renderSymfonyTest(target: SymfonyTarget, role: TableRole): NewFile[] {
   const ofRelay = role === 'outbox' && hasClass(target, 'Relay/Relay.php') ? ['SelfTest/RelayChecks.php'] : [];
-  return target.service.runtime === undefined ? [] : placeClasses(target, [...testClasses[role], ...ofRelay]);
+  return placeClasses(target, [...testClasses[role], ...ofRelay]);
 }
 
 /** Returns all that a service was given, as it would be written today. */
@@ -148,41 +142,27 @@ export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
 
-/** Returns templates of `templates/symfony` in the service's namespace, with its table and column names. */
+/** Returns the named classes in the service's namespace. */
 export function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
-  const { workspace, service, tables } = target;
+  const { workspace, service } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
-  // A project that has the row class under its earlier name keeps that, since its own code may use it.
-  const row = hasClass(target, 'Storage/OutboxMessage.php') ? 'OutboxMessage' : 'OutboxRow';
-  const withRow = (text: string): string => text.replace(/\bOutbox(?:Row|Message)\b/g, row);
-  const hasClientCall = names.includes('ClientCall.php') || hasClass(target, 'ClientCall.php');
-  return [...new Set(names)].map((name) => {
-    const template = service.runtime === undefined ? readTemplate(`symfony/${name}`) : readSplitTemplate(name);
-    const text = (hasClientCall ? template : withoutClientCalls(template))
-      .replace(/^(namespace|use) App\\Outbox\b/gm, (_, keyword: string) => `${keyword} ${namespace}`)
-      .replace(/(const TABLE = ')(outbox|inbox)'/, (_, start: string, role: TableRole) => {
-        tableName(tables, role); // refuses names that would need escaping
-        return `${start}${displayName(tables, role)}'`;
-      });
-    const content = adapt(target, name, withRow(text));
-    return {
-      file: classFile(service, withRow(name)),
-      content: service.runtime === undefined ? content : sortImports(content),
-    };
-  });
-}
-
-function adapt({ workspace, service, tables }: SymfonyTarget, name: string, text: string): string {
-  if (name === 'Storage/DoctrineOutboxRepository.php')
-    return withOwnColumns(text, tables).replace(
-      'IS_PARTITIONED = false',
-      `IS_PARTITIONED = ${tables.partitions != null}`,
-    );
-  // This class compares the name with the mapping's, which leaves `public` out.
-  if (name === 'Doctrine/PartitionedSchema.php') return text.replace("TABLE = 'public.", "TABLE = '");
-  if (name.startsWith('Relay/')) return withOwnColumns(text, tables).replace('example-service', unitName(service.name));
-  // Two tickets for one concert would share an `eventId`, and the inbox would drop the second.
-  if (text.includes("PROPERTY = 'eventId'") && hasEventEntity(workspace, service))
-    return text.replace("PROPERTY = 'eventId'", 'PROPERTY = null');
-  return text;
+  const isFlat = service.runtime === undefined;
+  const has = (name: string): boolean => names.includes(name) || hasClass(target, name);
+  const render = (name: string): string => {
+    if (isFlat) return renderFlatClass(target, name);
+    const text = readSource(name);
+    if (name === 'OutboxInterface.php' && has('ClientCall.php'))
+      return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
+    return name.endsWith('Settings.php') ? fillSettings(target, text) : text;
+  };
+  return [...new Set(names)]
+    .filter((name) => !(isFlat && NEVER_IN_FLAT.test(name)))
+    .map((name) => {
+      // A flat project merges its edits, so its imports keep the order that they have in `App\Outbox`.
+      const text = sortImports(keepRowName(render(name), has)).replace(
+        /(?<=^(?:namespace|use) )App\\Outbox\b/gm,
+        namespace,
+      );
+      return { file: classFile(service, keepRowName(name, has)), content: isFlat ? text : sortImports(text) };
+    });
 }

@@ -5,7 +5,8 @@ import { joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { readTemplate } from '../code/files.js';
 import { outboxNamespace } from './application.js';
-import { withRuntimeNames } from './split.js';
+import { flattenNames } from '../legacy/symfony/flat.js';
+import { mustReplace } from './sources.js';
 
 /** A configuration file that registers the generated services. */
 export interface WiringFile {
@@ -31,27 +32,18 @@ export function renderWiring(
   const folder = path.posix.dirname(file);
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
-  if (!file.endsWith('.php')) {
-    const content = readWiring(service, 'symfony/outbox.yaml')
-      .replaceAll('App\\Outbox', () => namespace)
-      .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "''"));
-    const alias = entityManager === null ? '' : `    Doctrine\\ORM\\EntityManagerInterface: '@${entityManager}'\n`;
-    return { file, content: content + alias };
-  }
-  const content = readWiring(service, 'symfony/outbox.config.php')
-    .replaceAll('use App\\Outbox', () => `use ${namespace}`)
-    .replace('App\\\\Outbox', () => namespace.replaceAll('\\', '\\\\'))
-    .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "\\'"));
-  const alias =
-    entityManager === null
-      ? ''
-      : `    $services->alias(Doctrine\\ORM\\EntityManagerInterface::class, '${entityManager}');\n`;
-  return { file, content: content.replace(/^\};$/m, (end) => alias + end) };
-}
-
-function readWiring({ runtime }: ServiceConfig, template: string): string {
-  const text = readTemplate(template);
-  return runtime === undefined ? text : withRuntimeNames(text).replace('/Testing/', '/Runtime/Testing/');
+  const isPhp = file.endsWith('.php');
+  let text = readTemplate(isPhp ? 'symfony/outbox.config.php' : 'symfony/outbox.yaml');
+  if (service.runtime === undefined) text = flattenNames(text);
+  text = mustReplace(text, 'App\\Outbox', namespace);
+  text = mustReplace(text, '../../src/Outbox/', resource.replaceAll("'", isPhp ? "\\'" : "''"));
+  if (isPhp) text = mustReplace(text, 'App\\\\Outbox', namespace.replaceAll('\\', '\\\\'));
+  if (entityManager === null) return { file, content: text };
+  const type = 'Doctrine\\ORM\\EntityManagerInterface';
+  const content = isPhp
+    ? mustReplace(text, /^\};$/m, `    $services->alias(${type}::class, '${entityManager}');\n};`)
+    : `${text}    ${type}: '@${entityManager}'\n`;
+  return { file, content };
 }
 
 function usesPhpConfig(workspace: Workspace, folder: string): boolean {

@@ -12,7 +12,8 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import { symfonyLayout } from '../../workspace/layout.js';
-import { readClass, skippedTransportsFile, type Placed } from '../../generate/symfony/layout.js';
+import { settingFile } from '../../generate/legacy/symfony/flat.js';
+import { readClass, type Placed } from '../../generate/symfony/layout.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
@@ -98,13 +99,11 @@ function findUnstoredDispatches(workspace: Workspace, { findings, safe }: ScanRe
 /** Returns a function that says why an application sends a class, given by its short name, without an id. Null: it has one. */
 function createCauseFinder(workspace: Workspace, service: Placed): (name: string) => UnstampedMessage['cause'] | null {
   const stamping = readClass(workspace, service, 'Messenger/EventIdSubscriber.php');
-  const skipped = parseSkippedTransports(workspace.read(skippedTransportsFile(service)) ?? '');
+  const skipped = parseSkippedTransports(workspace.read(settingFile(service, 'SKIPPED_TRANSPORTS')) ?? '');
   if (stamping !== null && skipped.length === 0) return () => null;
   const project = new PhpProject(workspace, service.root);
   const { routing } = readSymfonySettings(workspace, service.root).messenger;
-  const readsOwnId = !/const \w*PROPERTY = null/.test(
-    readClass(workspace, service, service.runtime === undefined ? 'EventId.php' : 'OutboxSettings.php') ?? '',
-  );
+  const readsOwnId = !/const \w*PROPERTY = null/.test(workspace.read(settingFile(service, 'EVENT_ID_PROPERTY')) ?? '');
   return (name) => {
     const lineage = project.classesNamed(name).flatMap((each) => project.lineage(each.name));
     const texts = lineage

@@ -1,0 +1,48 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Command;
+
+use App\Outbox\Runtime\Doctrine\InboxTable;
+use Symfony\Component\Console\Attribute\AsCommand;
+use Symfony\Component\Console\Command\Command;
+use Symfony\Component\Console\Exception\InvalidOptionException;
+use Symfony\Component\Console\Input\InputInterface;
+use Symfony\Component\Console\Input\InputOption;
+use Symfony\Component\Console\Output\OutputInterface;
+
+#[AsCommand(name: 'app:inbox:purge', description: 'Deletes old rows of the inbox in batches')]
+final class InboxPurgeCommand extends Command
+{
+    public function __construct(private InboxTable $table)
+    {
+        parent::__construct();
+    }
+
+    protected function configure(): void
+    {
+        $this->addOption(
+            'days',
+            null,
+            InputOption::VALUE_REQUIRED,
+            'Days to keep a row after its last delivery',
+        )->addOption('batch-size', null, InputOption::VALUE_REQUIRED, 'Events to delete per statement', '1000');
+    }
+
+    protected function execute(InputInterface $input, OutputInterface $output): int
+    {
+        if (null === $input->getOption('days')) {
+            throw new InvalidOptionException(
+                '--days is required. ' .
+                    'A copy that arrives after its row is gone is handled again, so give the longest time that a ' .
+                    'message can wait in a queue, the failure transport included, plus the time of its retries.',
+            );
+        }
+        $days = NumberOption::read($input, 'days', 1, 36500);
+        $total = $this->table->purge($days, NumberOption::read($input, 'batch-size', 1, 10000));
+        $output->writeln(sprintf('Deleted %d inbox rows older than %d days.', $total, $days));
+
+        return self::SUCCESS;
+    }
+}

@@ -1,0 +1,163 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Doctrine;
+
+use App\Outbox\BeforeCommit;
+use App\Outbox\Runtime\Scope\Scope;
+use App\Outbox\Runtime\Scope\Scopes;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Event\OnClearEventArgs;
+use Doctrine\ORM\Event\OnFlushEventArgs;
+use Doctrine\ORM\Event\PostFlushEventArgs;
+use Doctrine\ORM\Events;
+use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
+
+/**
+ * Holds the commit of a flush back until the listeners with #[BeforeCommit] have run. It calls them itself, ahead of
+ * all others, so that no error of a listener can leave the transaction open. Without such a listener it does nothing.
+ */
+#[
+    Autoconfigure(
+        tags: [
+            ['doctrine.event_listener' => ['event' => Events::onFlush, 'priority' => -1_000_000]],
+            ['doctrine.event_listener' => ['event' => Events::postFlush, 'priority' => 1_000_000]],
+            ['doctrine.event_listener' => ['event' => Events::onClear, 'priority' => 1_000_000]],
+        ],
+    ),
+]
+final class FlushTransaction
+{
+    /** @var list<object>|null */
+    private ?array $listeners = null;
+
+    /** Whether a flush is writing inside the transaction of this class. */
+    private bool $isFlushing = false;
+
+    private bool $lackedSavepoints = false;
+
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Transactions $transactions,
+        private Scopes $scopes,
+    ) {}
+
+    public function onFlush(OnFlushEventArgs $event): void
+    {
+        if (!$this->isOnOwnConnection($event) || [] === ($this->listeners ??= $this->takeListeners())) {
+            return;
+        }
+        if (0 === $this->transactions->level() && Transactions::hasScheduledWrites(self::managerOf($event))) {
+            $this->lackedSavepoints = $this->transactions->enableSavepoints();
+            $this->entityManager->getConnection()->beginTransaction();
+            $this->isFlushing = true;
+        }
+    }
+
+    public function postFlush(PostFlushEventArgs $event): void
+    {
+        if (!$this->isOnOwnConnection($event)) {
+            return;
+        }
+        $notify = function () use ($event): void {
+            foreach ($this->listeners ?? [] as $listener) {
+                $listener->postFlush($event);
+            }
+        };
+        // A flush inside a flush runs at a deeper level.
+        if (!$this->isFlushing || 1 !== $this->transactions->level()) {
+            $notify();
+
+            return;
+        }
+        $this->isFlushing = false;
+        $this->scopes->runBeforeCommit(
+            Scope::withoutMessages($this->transactions),
+            $notify,
+            fn() => $this->commit(self::managerOf($event)),
+        );
+    }
+
+    /**
+     * Doctrine has no event for a failed flush. It closes the entity manager, which clears it while it still counts as
+     * open.
+     */
+    public function onClear(OnClearEventArgs $event): void
+    {
+        if (
+            $this->isFlushing &&
+            $this->isOnOwnConnection($event) &&
+            \in_array('close', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function'), true)
+        ) {
+            $this->isFlushing = false;
+            $this->end();
+        }
+    }
+
+    private function commit(EntityManagerInterface $manager): void
+    {
+        try {
+            $this->entityManager->getConnection()->commit();
+        } catch (\Throwable $error) {
+            $manager->close();
+
+            throw $error;
+        } finally {
+            $this->end();
+        }
+    }
+
+    private function end(): void
+    {
+        $this->transactions->rollBack();
+        if ($this->lackedSavepoints) {
+            $this->entityManager->getConnection()->setNestTransactionsWithSavepoints(false);
+        }
+    }
+
+    /** @return list<object> the marked listeners, which Doctrine then no longer calls */
+    private function takeListeners(): array
+    {
+        $events = $this->entityManager->getEventManager();
+        $taken = [];
+        foreach ($events->getListeners(Events::postFlush) as $key => $listener) {
+            if (self::isMarked($listener)) {
+                // Early versions of Symfony 5.4 and 6 list a lazy listener under its service id.
+                $events->removeEventListener(
+                    Events::postFlush,
+                    str_starts_with((string) $key, '_service_') ? substr($key, \strlen('_service_')) : $listener,
+                );
+                $taken[] = $listener;
+            }
+        }
+
+        return $taken;
+    }
+
+    /** A lazy proxy or a subclass overrides the method without its attribute. */
+    private static function isMarked(object $listener): bool
+    {
+        foreach ([$listener::class, ...array_values(class_parents($listener))] as $class) {
+            if (
+                method_exists($class, Events::postFlush) &&
+                [] !== (new \ReflectionMethod($class, Events::postFlush))->getAttributes(BeforeCommit::class)
+            ) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private function isOnOwnConnection(object $event): bool
+    {
+        return self::managerOf($event)->getConnection() === $this->entityManager->getConnection();
+    }
+
+    /** ORM 2.13 renamed the getter. */
+    private static function managerOf(object $event): EntityManagerInterface
+    {
+        return method_exists($event, 'getObjectManager') ? $event->getObjectManager() : $event->getEntityManager();
+    }
+}

@@ -1,0 +1,302 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Doctrine;
+
+use Doctrine\DBAL\Connection;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Events;
+use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
+
+/** Transactions on the default entity manager's connection. Unlike wrapInTransaction(), they add no flush. */
+final class Transactions
+{
+    private int $depth = 0;
+    private int $writes = 0;
+
+    /** How many of the writes commitSoFar() has committed. */
+    private int $committedWrites = 0;
+
+    /** Begins the transaction that run() has opened; null if the open one is a caller's. */
+    private ?\Closure $begin = null;
+
+    /** The depth of the call of run() that owns the entities; 0 if none does. */
+    private int $ownerDepth = 0;
+
+    /** Whether the entity manager takes rolled-back changes for saved, or would save changes whose message is gone. */
+    private bool $isStale = false;
+
+    public function __construct(private EntityManagerInterface $entityManager) {}
+
+    /** Returns the nesting level; 0 outside a transaction. */
+    public function level(): int
+    {
+        return $this->entityManager->getConnection()->getTransactionNestingLevel();
+    }
+
+    /** Whether no transaction is open, not even one that was begun past DBAL. */
+    public function isIdle(): bool
+    {
+        $connection = $this->entityManager->getConnection();
+        if ($connection->isTransactionActive()) {
+            return false;
+        }
+        $native = method_exists($connection, 'getNativeConnection')
+            ? $connection->getNativeConnection()
+            : $connection->getWrappedConnection();
+
+        return !($native instanceof \PDO && $native->inTransaction());
+    }
+
+    /**
+     * Runs $work in a new transaction, or behind a savepoint of the open one.
+     *
+     * @template T
+     *
+     * @param callable(): T $work
+     * @param bool          $ownsEntities  no caller holds an entity, so a rollback may clear the entity manager and
+     *                                     need not close it
+     * @param bool          $readCommitted the level of a new transaction on MySQL; an open one keeps its own
+     *
+     * @return T
+     */
+    public function run(callable $work, bool $ownsEntities = false, bool $readCommitted = false): mixed
+    {
+        $connection = $this->entityManager->getConnection();
+        $events = $this->entityManager->getEventManager();
+        $writes = $this->writes;
+        if (1 === ++$this->depth) {
+            $events->addEventListener([Events::onFlush], $this);
+        }
+        $this->ownerDepth = $this->ownerDepth ?: ($ownsEntities ? $this->depth : 0);
+        try {
+            return $connection->isTransactionActive()
+                ? $this->inSavepoint($connection, $work)
+                : $this->inTransaction($connection, $work, $readCommitted);
+        } catch (\Throwable $error) {
+            $this->isStale = $this->writes > max($writes, $this->committedWrites) || $this->isStale;
+            if ($this->isStale && $this->ownerDepth === $this->depth) {
+                $this->isStale = false;
+                $this->entityManager->clear();
+            }
+
+            throw $error;
+        } finally {
+            $this->ownerDepth = $this->ownerDepth === $this->depth ? 0 : $this->ownerDepth;
+            // While there is an owner, the error may still reach it. Until then onFlush() keeps the changes out.
+            if ($this->isStale && 0 === $this->ownerDepth) {
+                $this->isStale = false;
+                $this->entityManager->close();
+            }
+            if (0 === --$this->depth) {
+                $events->removeEventListener([Events::onFlush], $this);
+            }
+        }
+    }
+
+    /** Whether the only open transaction is that of one call of run(). */
+    public function canCommitSoFar(): bool
+    {
+        return null !== $this->begin && 1 === $this->depth && 1 === $this->level();
+    }
+
+    /** Commits the transaction of run(), calls $afterCommit, and begins another one whatever has failed. */
+    public function commitSoFar(\Closure $afterCommit): void
+    {
+        $connection = $this->entityManager->getConnection();
+        $begin = $this->begin;
+        try {
+            $connection->releaseSavepoint('outbox_1');
+            $connection->commit();
+            $this->committedWrites = $this->writes;
+            $afterCommit();
+        } finally {
+            $this->rollBack();
+            $this->begin = $begin;
+            $begin();
+            $connection->createSavepoint('outbox_1');
+        }
+    }
+
+    /**
+     * Runs the insert of a message. If it fails, the transaction cannot commit, even if a caller swallows the error.
+     *
+     * @template T
+     *
+     * @param callable(): T $insert
+     *
+     * @return T
+     */
+    public function storeMessage(callable $insert): mixed
+    {
+        ++$this->writes;
+        try {
+            return $insert();
+        } catch (\Throwable $error) {
+            if ($this->level() > 0) {
+                $this->entityManager->getConnection()->setRollbackOnly();
+            }
+
+            throw $error;
+        }
+    }
+
+    /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */
+    public function cover(object $transport): bool
+    {
+        // Messenger has no accessor for either connection.
+        $queue =
+            $transport instanceof DoctrineTransport
+                ? get_mangled_object_vars($transport)["\0" . DoctrineTransport::class . "\0connection"] ?? null
+                : null;
+
+        return \is_object($queue) &&
+            \in_array($this->entityManager->getConnection(), get_mangled_object_vars($queue), true);
+    }
+
+    /** @internal counts the flushes that write */
+    public function onFlush(): void
+    {
+        if ($this->isStale) {
+            throw new \LogicException(
+                'Cannot flush: an outbox scope was rolled back, and the entity manager still has its changes.',
+            );
+        }
+        if (self::hasScheduledWrites($this->entityManager)) {
+            ++$this->writes;
+        }
+    }
+
+    /** Whether the flush that is running has anything to write. */
+    public static function hasScheduledWrites(EntityManagerInterface $entityManager): bool
+    {
+        $unit = $entityManager->getUnitOfWork();
+
+        return $unit->getScheduledEntityInsertions() ||
+            $unit->getScheduledEntityUpdates() ||
+            $unit->getScheduledEntityDeletions() ||
+            $unit->getScheduledCollectionUpdates() ||
+            $unit->getScheduledCollectionDeletions();
+    }
+
+    /**
+     * Returns whether they were off. Before DBAL 4, which dropped getEventManager(), a nested rollback then spoils the
+     * whole transaction.
+     */
+    public function enableSavepoints(): bool
+    {
+        $connection = $this->entityManager->getConnection();
+        $wereOff = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
+        if ($wereOff) {
+            $connection->setNestTransactionsWithSavepoints(true);
+        }
+
+        return $wereOff;
+    }
+
+    private function inTransaction(Connection $connection, callable $work, bool $readCommitted): mixed
+    {
+        $lacksSavepoints = $this->enableSavepoints();
+        $this->begin = function () use ($connection, $readCommitted): void {
+            // MySQL rejects this inside a transaction that DBAL does not know of, such as one around a test.
+            if ($readCommitted && (new Sql($this->entityManager))->isMysql() && $this->isIdle()) {
+                // It applies to the next transaction only. DBAL's setTransactionIsolation() would change the session.
+                $connection->executeStatement('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+            }
+            $connection->beginTransaction();
+        };
+        try {
+            ($this->begin)();
+            // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE
+            // fails.
+            $result = $this->inSavepoint($connection, $work);
+            $connection->commit();
+
+            return $result;
+        } catch (\Throwable $error) {
+            $this->rollBack();
+
+            throw $error;
+        } finally {
+            $this->begin = null;
+            if ($lacksSavepoints && !$connection->isTransactionActive()) {
+                $connection->setNestTransactionsWithSavepoints(false);
+            }
+        }
+    }
+
+    private function inSavepoint(Connection $connection, callable $work): mixed
+    {
+        $level = $connection->getTransactionNestingLevel();
+        $savepoint = 'outbox_' . $this->depth;
+        $connection->createSavepoint($savepoint);
+        try {
+            $result = $work();
+            if ($connection->getTransactionNestingLevel() !== $level) {
+                throw new \LogicException(
+                    'The work of an outbox scope or inbox must end each transaction that it begins, and no other.',
+                );
+            }
+            $connection->releaseSavepoint($savepoint);
+
+            return $result;
+        } catch (\Throwable $error) {
+            try {
+                $this->rollBackTo($connection, $savepoint, $level);
+            } catch (\Throwable) {
+                // The whole transaction is gone, as after a deadlock on MySQL. The first error tells why.
+                if ($connection->isTransactionActive()) {
+                    $connection->setRollbackOnly();
+                }
+            }
+
+            throw $error;
+        }
+    }
+
+    private function rollBackTo(Connection $connection, string $savepoint, int $level): void
+    {
+        while (($current = $connection->getTransactionNestingLevel()) > $level) {
+            try {
+                $connection->rollBack();
+            } catch (\Throwable) {
+                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error. Its name depends on
+                // the version.
+                $connection->rollbackSavepoint($savepoint);
+                $connection->createSavepoint("DOCTRINE2_SAVEPOINT_$current");
+                $connection->createSavepoint("DOCTRINE_$current");
+                $connection->rollBack();
+            }
+        }
+        $connection->rollbackSavepoint($savepoint);
+    }
+
+    /** Rolls back every open transaction, also on a connection that is lost. */
+    public function rollBack(): void
+    {
+        $connection = $this->entityManager->getConnection();
+        try {
+            while ($connection->isTransactionActive()) {
+                $connection->rollBack();
+            }
+        } catch (\Throwable) {
+            // DBAL and the database disagree on what is open. The next query reconnects.
+            $connection->close();
+            if (!$connection->isTransactionActive()) {
+                $this->clearRollbackOnly($connection);
+            }
+        }
+    }
+
+    /** Only a complete rollback resets this flag of DBAL, which would fail every later commit. */
+    private function clearRollbackOnly(Connection $connection): void
+    {
+        try {
+            $connection->beginTransaction();
+            $connection->rollBack();
+        } catch (\Throwable) {
+            $connection->close();
+        }
+    }
+}

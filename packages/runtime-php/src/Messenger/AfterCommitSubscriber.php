@@ -1,0 +1,38 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\Scopes;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+
+/** Sends the messages of scopes that ran inside a caller's transaction, once that has ended, and notes the sends. */
+final class AfterCommitSubscriber implements EventSubscriberInterface
+{
+    public function __construct(private Scopes $scopes, private LegacySends $legacySends) {}
+
+    public static function getSubscribedEvents(): array
+    {
+        return array_fill_keys(
+            ['kernel.response', WorkerMessageHandledEvent::class, WorkerMessageFailedEvent::class],
+            ['sendCommitted', -1024],
+        ) + array_fill_keys(['kernel.terminate', 'console.terminate', WorkerRunningEvent::class], ['finish', -1024]);
+    }
+
+    public function sendCommitted(): void
+    {
+        $this->scopes->sendCommitted();
+    }
+
+    /** Runs after the response or the acknowledgement, so nobody waits for the notes. */
+    public function finish(): void
+    {
+        $this->scopes->sendCommitted();
+        $this->legacySends->flush();
+    }
+}

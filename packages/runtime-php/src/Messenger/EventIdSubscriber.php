@@ -1,0 +1,52 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\OutboxSettings;
+use App\Outbox\Runtime\EventId;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+
+/** Gives each message that leaves the process an event id. Without one, an inbox cannot recognise a redelivery. */
+final class EventIdSubscriber implements EventSubscriberInterface
+{
+    /**
+     * Transports whose consumers cannot load EventIdStamp, and would reject a message with it. Stored messages keep
+     * theirs.
+     */
+    private const SKIPPED_TRANSPORTS = OutboxSettings::SKIPPED_TRANSPORTS;
+
+    public function __construct(private SendersLocatorInterface $outboxSenders) {}
+
+    public static function getSubscribedEvents(): array
+    {
+        return [SendMessageToTransportsEvent::class => ['onSend', -1024]];
+    }
+
+    public function onSend(SendMessageToTransportsEvent $event): void
+    {
+        $envelope = $event->getEnvelope();
+        if (null === $envelope->last(EventIdStamp::class) && $this->needsId($envelope)) {
+            $event->setEnvelope($envelope->with(new EventIdStamp(EventId::of($envelope->getMessage()))));
+        }
+    }
+
+    private function needsId(Envelope $envelope): bool
+    {
+        $leaves = false;
+        foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
+            if (\in_array($name, self::SKIPPED_TRANSPORTS, true)) {
+                return false;
+            }
+            $leaves = $leaves || !($sender instanceof SyncTransport);
+        }
+
+        return $leaves;
+    }
+}

@@ -1,0 +1,52 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\Scopes;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+
+/**
+ * Decorates `messenger.senders_locator`. Inside a scope, envelopes go to the outbox in place of their transports.
+ * Outside one, the send of a stored envelope is watched.
+ */
+final class OutboxSendersLocator implements SendersLocatorInterface
+{
+    public function __construct(
+        private SendersLocatorInterface $outboxSenders,
+        private Scopes $scopes,
+        private LegacySends $legacySends,
+    ) {}
+
+    public function getSenders(Envelope $envelope): iterable
+    {
+        if (!$this->scopes->isOpen() && !$this->legacySends->isWatching($envelope)) {
+            return $this->outboxSenders->getSenders($envelope);
+        }
+        $senders = [];
+        foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
+            $senders[$name] = $sender;
+        }
+        $brokers = array_filter(
+            $senders,
+            static fn(SenderInterface $sender): bool => !($sender instanceof SyncTransport),
+        );
+        $names = array_map('strval', array_keys($brokers));
+        // A row names `sync://` only if it has no other transport.
+        foreach ($brokers ?: ($this->legacySends->isWatching($envelope) ? $senders : []) as $name => $sender) {
+            $senders[$name] = CapturingSender::create(
+                $sender,
+                fn(Envelope $sent): Envelope => $this->scopes->isOpen() && [] !== $names
+                    ? $this->scopes->captureSend($sent, $sender, (string) $name, $names)
+                    : $this->legacySends->send($sent, $sender, (string) $name),
+            );
+        }
+
+        return $senders;
+    }
+}

@@ -1,0 +1,68 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use Psr\Container\ContainerInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+
+/** Messenger's routing and transports. The names of the arguments select the services: see config/packages. */
+final class Transports
+{
+    public function __construct(
+        private SendersLocatorInterface $outboxSenders,
+        private ContainerInterface $outboxReceivers,
+    ) {}
+
+    /**
+     * Returns the transports that the relay has to send an envelope to. `sync://` counts only if there is no other, as
+     * in development.
+     *
+     * @return list<string>
+     */
+    public function namesFor(Envelope $envelope): array
+    {
+        $senders = $this->routed($envelope);
+
+        return array_map('strval', array_keys(self::brokers($senders) ?: $senders));
+    }
+
+    public function isAsynchronous(Envelope $envelope): bool
+    {
+        $senders = $this->routed($envelope);
+
+        return [] !== $senders && self::brokers($senders) === $senders;
+    }
+
+    /** Finds a transport by name. The routing may also name a service that only sends. */
+    public function get(string $name, Envelope $envelope): SenderInterface
+    {
+        $sender = $this->outboxReceivers->has($name)
+            ? $this->outboxReceivers->get($name)
+            : $this->routed($envelope)[$name] ?? null;
+
+        return $sender instanceof SenderInterface
+            ? $sender
+            : throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
+    }
+
+    /** @return array<string, SenderInterface> */
+    public function routed(Envelope $envelope): array
+    {
+        $senders = [];
+        foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
+            $senders[$name] = $sender;
+        }
+
+        return $senders;
+    }
+
+    private static function brokers(array $senders): array
+    {
+        return array_filter($senders, static fn(SenderInterface $sender): bool => !($sender instanceof SyncTransport));
+    }
+}

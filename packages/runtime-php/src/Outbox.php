@@ -1,0 +1,204 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime;
+
+use App\Outbox\ClientCall;
+use App\Outbox\EventIdStamp;
+use App\Outbox\OutboxInterface;
+use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Transports;
+use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\Scope;
+use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\Runtime\Storage\Destination;
+use App\Outbox\Runtime\Storage\LegacyNotes;
+use App\Outbox\Runtime\Storage\OutboxMessageFactory;
+use App\Outbox\Runtime\Storage\OutboxRepository;
+use App\Outbox\Runtime\Storage\WrittenEntities;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\StampInterface;
+
+/** Stores messages in the transaction that saves the data. `app:outbox:dispatch` sends them. */
+class Outbox implements OutboxInterface
+{
+    public function __construct(
+        private OutboxRepository $repository,
+        private OutboxMessageFactory $factory,
+        private Transactions $transactions,
+        private Transports $transports,
+        private Whitelist $whitelist,
+        private Scopes $scopes,
+        private ?LegacySends $legacySends = null,
+        private ?LegacyNotes $legacyNotes = null,
+        private ?WrittenEntities $written = null,
+    ) {}
+
+    /** @param StampInterface[] $stamps */
+    public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
+    {
+        $envelope = Envelope::wrap($message, $stamps);
+        if (0 === $this->transactions->level()) {
+            throw new \LogicException(
+                sprintf(
+                    'Cannot store "%s" in the outbox: no transaction is open. ' .
+                        'Call store() in the transaction that saves the data.',
+                    $envelope->getMessage()::class,
+                ),
+            );
+        }
+        if (null !== $bus && null === $envelope->last(BusNameStamp::class)) {
+            $envelope = $envelope->with(new BusNameStamp($bus));
+        }
+
+        return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
+    }
+
+    public function dualPublish(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        return $this->run($this->scope($messageClasses, true, $logSendErrors), $work, $readCommitted, $keep);
+    }
+
+    public function storeOnly(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        return $this->run($this->scope($messageClasses, false, $logSendErrors), $work, $readCommitted, $keep);
+    }
+
+    public function publishThrough(string $port, string $method, array $messages): void
+    {
+        $service = $this->whitelist->port($port, $method);
+        $this->scopes->capturePortCall(
+            $messages,
+            // A port that returns may have swallowed an error, so only its failure is noted on the row.
+            fn(object $message): Envelope => $this->insert(
+                new Envelope($message),
+                Destination::port($port, $method),
+                false,
+            ),
+            static fn(array $messages) => $service->$method(...$messages),
+        );
+    }
+
+    public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
+    {
+        if (null === $this->scopes->findListing(ClientCall::class)) {
+            ClientCall::invoke($client, $method, $arguments);
+
+            return;
+        }
+        $stamp = new EventIdStamp();
+        $this->scopes->capturePortCall(
+            [ClientCall::create($client, $arguments, $stamp->getEventId())],
+            fn(ClientCall $call): Envelope => $this->insert(
+                new Envelope($call, [$stamp]),
+                Destination::port($route, 'send'),
+                false,
+            ),
+            static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
+        );
+    }
+
+    public function transactional(
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        $scope = $this->scope([], false, $logSendErrors);
+        $scope->joinsDeferred = true;
+
+        return $this->run($scope, $work, $readCommitted, $keep);
+    }
+
+    public function commitSoFar(): void
+    {
+        $this->scopes->commitSoFar();
+    }
+
+    /**
+     * Runs $call after the open scope has committed, in order with its sends, and not at all after a rollback. Inside
+     * another transaction, scope or inbox it runs at once.
+     */
+    public function afterCommit(callable $call): void
+    {
+        $this->scopes->afterCommit($call);
+    }
+
+    private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
+    {
+        return $keep
+            ? $this->scopes->runAndKeep($scope, $work, $readCommitted)
+            : $this->scopes->run($scope, $work, false, $readCommitted);
+    }
+
+    /** @param class-string[] $messageClasses */
+    private function scope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
+    {
+        $this->written?->beginScope();
+
+        return Scope::create(
+            $messageClasses,
+            $alsoSends,
+            $logSendErrors,
+            $this->transactions,
+            fn(Envelope $envelope, array $transports): Envelope => $this->insert(
+                $envelope,
+                Destination::transports($transports),
+                $alsoSends,
+            ),
+        );
+    }
+
+    private function insert(Envelope $envelope, Destination $destination, bool $alsoSends): Envelope
+    {
+        $notes = $this->legacyNotes;
+        $note = $alsoSends && null !== $notes && [] !== $destination->transports ? LegacyNotes::NOT_CONFIRMED : null;
+        $stamp = $this->transactions->storeMessage(
+            fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note),
+        );
+        $this->legacySends?->watch(
+            $stamp,
+            $destination->transports,
+            static fn(array $ids, bool $wasSent) => $notes?->write($ids, $wasSent),
+        );
+        $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
+
+        return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+    }
+
+    private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): EventIdStamp
+    {
+        $id =
+            EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
+        $store = function (EventIdStamp $stamp) use ($envelope, $destination, $legacyNote): bool {
+            $row = $this->factory->create($stamp->getEventId(), $envelope, $destination);
+            $row->legacyNote = $legacyNote;
+
+            return $this->repository->store($row);
+        };
+        // An id that is taken belongs to an earlier dispatch. This one is another message, and must not be dropped.
+        if (!$store($stamp = new EventIdStamp($id)) && !$store($stamp = new EventIdStamp())) {
+            throw new \RuntimeException(
+                sprintf(
+                    'The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?',
+                    $envelope->getMessage()::class,
+                ),
+            );
+        }
+
+        return $stamp;
+    }
+}

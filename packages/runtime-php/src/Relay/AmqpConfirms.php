@@ -1,0 +1,113 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
+use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
+use Symfony\Component\Messenger\Exception\TransportException;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/**
+ * Makes a send through Messenger's AMQP transport fail unless RabbitMQ has confirmed that very message. By itself the
+ * transport waits only with the option `confirm_timeout`, takes a late confirm for that of the next message, and in
+ * many versions ignores a refusal. It has no API for any of this, so the relay gives it a connection of its own.
+ */
+final class AmqpConfirms
+{
+    private const CONFIRM_TIMEOUT_IN_SECONDS = 5;
+    private const RPC_TIMEOUT_IN_SECONDS = 15;
+
+    /** @var \WeakMap<AmqpTransport, Connection> connections that wait for confirms, and on which none is outstanding */
+    private \WeakMap $clean;
+
+    public function __construct()
+    {
+        $this->clean = new \WeakMap();
+    }
+
+    /** Returns the sender if it is an AMQP transport, or the one that it decorates. */
+    public static function findTransport(SenderInterface $sender, int $depth = 0): ?AmqpTransport
+    {
+        if ($sender instanceof AmqpTransport) {
+            return $sender;
+        }
+        $inner = array_filter(
+            get_mangled_object_vars($sender),
+            static fn(mixed $value): bool => $value instanceof SenderInterface,
+        );
+
+        return 1 === \count($inner) && $depth < 5 ? self::findTransport(reset($inner), $depth + 1) : null;
+    }
+
+    /** @param bool $isDecorated a decorator may leave a message out, and then there is nothing to confirm */
+    public function send(AmqpTransport $transport, bool $isDecorated, \Closure $send): void
+    {
+        $connection = $this->clean[$transport] ?? null;
+        unset($this->clean[$transport]);
+        // After missed heartbeats, channel() disconnects.
+        if (null === $connection || !$connection->channel()->isConnected()) {
+            $connection = self::replaceConnection($transport);
+        }
+        $channel = $connection->channel();
+        $isConfirmed = null;
+        $channel->setConfirmCallback(
+            static function () use (&$isConfirmed): bool {
+                $isConfirmed = true;
+
+                return false;
+            },
+            static function () use (&$isConfirmed): bool {
+                return $isConfirmed = false;
+            },
+        );
+        $send();
+        if (null !== $isConfirmed) {
+            $this->clean[$transport] = $connection;
+        }
+        if (false === $isConfirmed) {
+            throw new RefusedException('RabbitMQ refused the message. A queue may be full.');
+        }
+        // Messenger repeats a send on a new channel if the connection breaks, and that channel lacks the callbacks.
+        if (null === $isConfirmed && (!$isDecorated || $channel !== $connection->channel())) {
+            throw new TransportException('RabbitMQ has not confirmed the message.');
+        }
+    }
+
+    private static function replaceConnection(AmqpTransport $transport): Connection
+    {
+        try {
+            $old = \Closure::bind(fn(): Connection => $this->connection, $transport, AmqpTransport::class)();
+            $read = fn(): array => [
+                $this->connectionOptions,
+                $this->exchangeOptions,
+                $this->queuesOptions,
+                $this->amqpFactory,
+            ];
+            [$options, $exchange, $queues, $factory] = \Closure::bind($read, $old, Connection::class)();
+            $options['confirm_timeout'] = $options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS;
+            // Closing a connection waits for the broker, and a persistent one would not be closed at all.
+            $options['rpc_timeout'] ??= self::RPC_TIMEOUT_IN_SECONDS;
+            unset($options['persistent']);
+            $connection = new Connection($options, $exchange, $queues, $factory);
+            \Closure::bind(
+                function () use ($connection): void {
+                    $this->connection = $connection;
+                    unset($this->sender, $this->receiver);
+                },
+                $transport,
+                AmqpTransport::class,
+            )();
+
+            return $connection;
+        } catch (\Error $error) {
+            throw new TransportException(
+                'Nothing is sent, because publisher confirms cannot be turned on with this version of ' .
+                    'Messenger. Run "outboxify update" with its latest release.',
+                0,
+                $error,
+            );
+        }
+    }
+}

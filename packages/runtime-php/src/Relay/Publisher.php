@@ -1,0 +1,101 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Transports;
+use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Storage\Destination;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\TransportException;
+use Symfony\Component\Messenger\Stamp\SentStamp;
+
+/** Hands envelopes to transports and ports. It bypasses the bus, whose middleware ran when the message was stored. */
+final class Publisher
+{
+    /** What says that the broker is at fault, and not the message. The classes need not be installed. */
+    private const OUTAGES = [
+        TransportException::class,
+        'AMQPException',
+        'RedisException',
+        'RdKafka\Exception',
+        'Interop\Queue\Exception\Exception',
+        'PhpAmqpLib\Exception\AMQPChannelClosedException',
+        'PhpAmqpLib\Exception\AMQPConnectionBlockedException',
+        'PhpAmqpLib\Exception\AMQPConnectionClosedException',
+        'PhpAmqpLib\Exception\AMQPDataReadException',
+        'PhpAmqpLib\Exception\AMQPIOException',
+        'PhpAmqpLib\Exception\AMQPSocketException',
+        'PhpAmqpLib\Exception\AMQPTimeoutException',
+    ];
+
+    /** RabbitMQ closes the channel over a message that is too large. */
+    private const MESSAGE_FAULT = '/PRECONDITION_FAILED - message size/';
+
+    public function __construct(
+        private Transports $transports,
+        private Whitelist $whitelist,
+        private Transactions $transactions,
+        private AmqpConfirms $confirms,
+    ) {}
+
+    /** @return list<string> the names of the transports, or the type of the port */
+    public function targetsOf(Envelope $envelope, Destination $destination): array
+    {
+        if (null !== $destination->port) {
+            return [$destination->port];
+        }
+        $names = $destination->transports ?: $this->transports->namesFor($envelope);
+
+        return $names ?:
+            throw new \RuntimeException(
+                'The message is routed to no transport. Add it to "framework.messenger.routing".',
+            );
+    }
+
+    public function publish(Envelope $envelope, Destination $destination, string $target): void
+    {
+        if (null !== $destination->port) {
+            $port = $this->whitelist->port($destination->port, (string) $destination->method);
+            $this->transactions->run(static fn() => $port->{$destination->method}($envelope->getMessage()));
+
+            return;
+        }
+        $sender = $this->transports->get($target, $envelope);
+        $send = static fn() => $sender->send($envelope->with(new SentStamp($sender::class, $target)));
+        // It may use the database. The savepoint keeps its failure from aborting the relay's transaction.
+        $sendInSavepoint = fn() => $this->transactions->run($send);
+        $amqp = AmqpConfirms::findTransport($sender);
+        if (null === $amqp) {
+            $sendInSavepoint();
+        } else {
+            $this->confirms->send($amqp, $amqp !== $sender, $amqp === $sender ? $send : $sendInSavepoint);
+        }
+    }
+
+    /**
+     * Whether the target is known to get a new connection after a failure. Others, such as phpredis, may give up for
+     * good.
+     */
+    public function reconnects(Envelope $envelope, Destination $destination, string $target): bool
+    {
+        return null === $destination->port &&
+            null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
+    }
+
+    public static function isOutage(\Throwable $error): bool
+    {
+        if (1 === preg_match(self::MESSAGE_FAULT, $error->getMessage())) {
+            return false;
+        }
+        foreach (self::OUTAGES as $class) {
+            if ($error instanceof $class) {
+                return true;
+            }
+        }
+
+        return null !== $error->getPrevious() && self::isOutage($error->getPrevious());
+    }
+}

@@ -1,0 +1,382 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Storage\Destination;
+use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
+use App\Outbox\Runtime\Storage\OutboxMessageFactory;
+use App\Outbox\Runtime\Storage\OutboxRepository;
+use App\Outbox\Runtime\Storage\OutboxRow;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\Messenger\Envelope;
+
+/** Sends pending rows at least once. They stay locked until they are marked, so several relays may run. */
+final class Relay
+{
+    /** After so many failures of a target in a row, another message tries it too. */
+    private const DOUBT_AFTER = 3;
+
+    /** How many rows beyond the batch may be that other message. */
+    private const PROBE_ROWS = 20;
+
+    /** @var array<string, true> types that are not on the whitelist; their rows wait for a relay that knows them */
+    private array $unknownTypes = [];
+
+    /** @var array<string, array<string, true>> by row, the transports that have it already while another does not */
+    private array $delivered = [];
+
+    /** @var list<array{OutboxRow, \Throwable}> */
+    private array $failures = [];
+
+    /** @var array<string, true> the rows of this batch that have had their turn */
+    private array $seen = [];
+
+    /** @var array<string, string> the aggregates of this batch that have a row which is not sent */
+    private array $heldUp = [];
+
+    /** The row during whose send the transaction was last lost. */
+    private ?string $interrupted = null;
+
+    private bool $isLastTry = false;
+    private bool $needsRestart = false;
+
+    public function __construct(
+        private OutboxRepository $repository,
+        private OutboxMessageFactory $factory,
+        private Whitelist $whitelist,
+        private Publisher $publisher,
+        private Outages $outages,
+        private Metrics $metrics,
+        private DoctrineOutboxRepository $table,
+        private ?RowOrder $orderedRows = null,
+        private ?Sampling $backPressure = null,
+        private ?LoggerInterface $logger = null,
+        private ?Leader $leader = null,
+    ) {}
+
+    /** Throws if the options cannot work. */
+    public function start(RelayOptions $options): void
+    {
+        if ('off' !== $options->leader && null === $this->leader) {
+            throw self::missingPart('OUTBOX_LEADER', 'leader', '"composer require symfony/lock", then ');
+        }
+        if ('none' !== $options->order && null === $this->orderedRows) {
+            throw self::missingPart('OUTBOX_ORDER', 'ordering');
+        }
+        if ([] !== $options->lowPriorityTypes && null === $this->backPressure) {
+            throw self::missingPart('OUTBOX_LOW_PRIORITY_TYPES', 'low-priority');
+        }
+        $this->backPressure?->assertTypes($options);
+        $this->leader($options)?->prepare($options);
+    }
+
+    public function end(RelayOptions $options): void
+    {
+        $this->leader($options)?->release();
+    }
+
+    /**
+     * Returns the number of rows that it fetched. Throws only if the database fails.
+     *
+     * @param \Closure(): bool $shouldStop asked between two messages
+     * @param bool             $isLastTry  the process will not wait for a target that is down
+     */
+    public function relayBatch(RelayOptions $options, \Closure $shouldStop, bool $isLastTry = false): int
+    {
+        $this->isLastTry = $isLastTry;
+        try {
+            $leader = $this->leader($options);
+            // A new lead is committed first, so that the other relays see it and need not wait for the batch.
+            if (null !== $leader && !$leader->leads() && !$this->repository->withLocks([$leader, 'take'])) {
+                return 0;
+            }
+
+            return $this->repository->withLocks(function () use ($options, $shouldStop, $leader): int {
+                $rows = false === $leader?->take() ? [] : $this->fetch($options->batchSize, $options);
+                [$sent, $dropped] = [[], []];
+                foreach ($rows as [$row, $aggregate]) {
+                    $this->seen[$row->id] = true;
+                    if ($shouldStop() || false === $leader?->keep()) {
+                        break;
+                    }
+                    if (!isset($this->delivered[$row->id]) && $this->backPressure?->drops($row, $options)) {
+                        $dropped[] = $row;
+                    } elseif (!isset($this->heldUp[$aggregate])) {
+                        // Also during the send, which may try another row.
+                        $this->heldUp[$aggregate] = $aggregate;
+                        if ($this->relay($row, $options)) {
+                            $sent[] = $row->id;
+                            unset($this->heldUp[$aggregate]);
+                        } else {
+                            $this->assertLocks($row);
+                        }
+                    }
+                }
+                $this->repository->markSent($sent);
+                $this->backPressure?->markDropped($dropped);
+                if ($options->clearsSent) {
+                    $this->table->clearPayloads([...$sent, ...array_column($dropped, 'id')]);
+                }
+                $this->recordFailures($options);
+
+                return \count($rows);
+            });
+        } catch (\Throwable $error) {
+            // What went to a `doctrine://` transport was rolled back.
+            $this->delivered = [];
+            // A row whose failure spoilt the transaction must not block the others for ever.
+            $this->recordFailures($options);
+
+            throw $error;
+        } finally {
+            [$this->failures, $this->seen, $this->heldUp] = [[], [], []];
+        }
+    }
+
+    /** Whether a target has been down for long that may reconnect only in a new process. */
+    public function needsRestart(): bool
+    {
+        return $this->needsRestart;
+    }
+
+    private function leader(RelayOptions $options): ?Leader
+    {
+        return 'off' === $options->leader ? null : $this->leader;
+    }
+
+    private static function missingPart(string $setting, string $part, string $first = ''): \LogicException
+    {
+        return new \LogicException(
+            "$setting needs a part that this relay lacks. Run $first\"outboxify relay --with $part --write\".",
+        );
+    }
+
+    /** @return list<array{OutboxRow, string}> each row with a key; the rows of one key have to be sent in order */
+    private function fetch(int $limit, RelayOptions $options): array
+    {
+        $exceptTypes = [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
+
+        return 'none' === $options->order && 'off' === $options->leader
+            ? array_map(
+                static fn(OutboxRow $row): array => [$row, $row->id],
+                $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes),
+            )
+            : $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
+    }
+
+    private function relay(OutboxRow $row, RelayOptions $options): bool
+    {
+        try {
+            if (!$this->isKnown($row->type) || !$this->publish($row, $options)) {
+                return false;
+            }
+        } catch (\Throwable $error) {
+            $this->noteFailure($row, $error, $options);
+
+            return false;
+        }
+        unset($this->delivered[$row->id]);
+        $this->metrics->addPublished($row);
+
+        return true;
+    }
+
+    /**
+     * Ends a batch whose rows may be another relay's by now. The row loses an attempt only if that happens to it twice.
+     */
+    private function assertLocks(OutboxRow $row): void
+    {
+        try {
+            $this->table->assertLocks();
+        } catch (\Exception $error) {
+            if ($this->interrupted !== $row->id && 0 === $row->attempts && !$this->isLastTry) {
+                $this->failures = array_values(
+                    array_filter($this->failures, static fn(array $failure): bool => $failure[0] !== $row),
+                );
+            }
+            $this->interrupted = $row->id;
+
+            throw $error;
+        }
+    }
+
+    private function isKnown(string $type): bool
+    {
+        if (!isset($this->unknownTypes[$type]) && !$this->whitelist->allows($type)) {
+            $this->unknownTypes[$type] = true;
+            $this->logger?->error('Messages of type "{type}" wait in the outbox: no route puts it on the whitelist.', [
+                'type' => $type,
+            ]);
+        }
+
+        return !isset($this->unknownTypes[$type]);
+    }
+
+    /** Returns whether every target has the message. */
+    private function publish(OutboxRow $row, RelayOptions $options): bool
+    {
+        [$envelope, $destination] = $this->factory->restore($row);
+        $isComplete = true;
+        foreach ($this->publisher->targetsOf($envelope, $destination) as $target) {
+            if (isset($this->delivered[$row->id][$target])) {
+                continue;
+            }
+            if ($this->outages->holdsBack($target, $row->type)) {
+                $isComplete = false;
+                continue;
+            }
+            $error = $this->trySend($row, $envelope, $destination, $target);
+            if (
+                null !== $error &&
+                $this->isInDoubt($row, $target, $options) &&
+                $this->takesAnother($target, $options)
+            ) {
+                $isComplete = $this->sendSuspect($row, $envelope, $destination, $target, $options) && $isComplete;
+            } elseif (null !== $error) {
+                $delay = $this->noteOutage($row, $target, $error, $options);
+                $this->needsRestart =
+                    $this->needsRestart ||
+                    ($delay * 1000 >= $options->brokerWaitMaxMs &&
+                        !$this->publisher->reconnects($envelope, $destination, $target));
+                $isComplete = false;
+            }
+        }
+
+        return $isComplete;
+    }
+
+    /** Returns the error if it looks like an outage. Any other is thrown. */
+    private function trySend(OutboxRow $row, Envelope $envelope, Destination $destination, string $target): ?\Throwable
+    {
+        try {
+            $this->publisher->publish($envelope, $destination, $target);
+        } catch (\Throwable $error) {
+            return Publisher::isOutage($error) ? $error : throw $error;
+        }
+        $this->outages->noteSuccess($target);
+        $this->delivered[$row->id][$target] = true;
+
+        return null;
+    }
+
+    /**
+     * Messenger reports a message that the broker will never take like a broker that is down. Only another message can
+     * tell.
+     */
+    private function isInDoubt(OutboxRow $row, string $target, RelayOptions $options): bool
+    {
+        $failures = $this->outages->failures($target) + 1;
+
+        return $this->isLastTry ||
+            $row->attempts > 0 ||
+            $failures >= self::DOUBT_AFTER ||
+            $options->outageDelay($failures) * 1000 >= $options->brokerWaitMaxMs;
+    }
+
+    /** Sends one later row to the target, and returns whether it got through. */
+    private function takesAnother(string $target, RelayOptions $options): bool
+    {
+        $next = [];
+        foreach ($this->fetch($options->batchSize + self::PROBE_ROWS, $options) as [$row, $aggregate]) {
+            if (!isset($this->seen[$row->id])) {
+                $next[$aggregate] ??= $row;
+            }
+        }
+        $others = array_filter($next, fn(OutboxRow $row): bool => !isset($this->delivered[$row->id][$target]));
+        // The next row may have the same fault, so chance decides. Rows that have not failed yet come first.
+        shuffle($others);
+        usort($others, static fn(OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
+        foreach ($others as $row) {
+            try {
+                [$envelope, $destination] = $this->factory->restore($row);
+                if (\in_array($target, $this->publisher->targetsOf($envelope, $destination), true)) {
+                    return null === $this->trySend($row, $envelope, $destination, $target);
+                }
+            } catch (\Throwable) {
+                // That row has a fault of its own, which is counted in its turn.
+            }
+        }
+
+        return false;
+    }
+
+    /** Tries a row once more after another got through, since the broker may have come back in between. */
+    private function sendSuspect(
+        OutboxRow $row,
+        Envelope $envelope,
+        Destination $destination,
+        string $target,
+        RelayOptions $options,
+    ): bool {
+        $error = $this->trySend($row, $envelope, $destination, $target);
+        if (!($error instanceof RefusedException)) {
+            return null === $error ? true : throw $error;
+        }
+        // Its queue is full and others are not. The row steps aside, and loses no attempt.
+        $this->repository->reschedule(
+            $row->id,
+            $row->attempts,
+            $error->getMessage(),
+            (int) ceil($options->brokerWaitMaxMs / 1000),
+        );
+        $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
+        $this->logger?->error('"{target}" has no room for {type} {id}: {error}', [
+            'target' => $target,
+            'type' => $row->type,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+        ]);
+
+        return false;
+    }
+
+    /** A broker that is down is not the message's fault, so it costs no attempt. */
+    private function noteOutage(OutboxRow $row, string $target, \Throwable $error, RelayOptions $options): float
+    {
+        $delay = $this->outages->noteFailure($target, $options);
+        $this->outages->holdsBack($target, $row->type);
+        $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
+        $this->logger?->error('Cannot send to "{target}"; waiting {delay} s: {error}', [
+            'target' => $target,
+            'delay' => $delay,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+            'exception' => $error,
+        ]);
+
+        return $delay;
+    }
+
+    private function noteFailure(OutboxRow $row, \Throwable $error, RelayOptions $options): void
+    {
+        $this->failures[] = [$row, $error];
+        $this->metrics->add('outbox_publish_errors_total', ['fault' => 'message']);
+        if ($row->attempts + 1 >= $options->maxAttempts) {
+            unset($this->delivered[$row->id]);
+            $this->metrics->add('outbox_failed_total');
+        }
+        $this->logger?->error('Attempt {attempt} of {max} failed for {type} {id}: {error}', [
+            'attempt' => $row->attempts + 1,
+            'max' => $options->maxAttempts,
+            'type' => $row->type,
+            'id' => $row->id,
+            'error' => $error->getMessage(),
+            'exception' => $error,
+        ]);
+    }
+
+    private function recordFailures(RelayOptions $options): void
+    {
+        foreach ($this->failures as [$row, $error]) {
+            [$attempts, $reason] = [$row->attempts + 1, get_debug_type($error) . ': ' . $error->getMessage()];
+            if ($attempts >= $options->maxAttempts) {
+                $this->repository->markFailed($row->id, $attempts, $reason);
+            } else {
+                $this->repository->reschedule($row->id, $attempts, $reason, $options->retryDelay($attempts));
+            }
+        }
+    }
+}

@@ -1,0 +1,11 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Routing;
+
+/** Lets the relay publish through a service of the application. Its type() is the port's class or interface. */
+interface PortRoute extends Route
+{
+    public function port(): object;
+}

@@ -1,0 +1,66 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Scope;
+
+use App\Outbox\Runtime\Doctrine\Transactions;
+
+/** @internal the state of one call of dualPublish(), storeOnly(), transactional() or handleOnce() */
+final class Scope
+{
+    /** @var list<DeferredSend> */
+    public array $sends = [];
+
+    /** @var array<string, true> rows that are rolled back only together with the whole scope, by id */
+    public array $rows = [];
+
+    /** The transaction nesting level at which the work runs. */
+    public int $level = 0;
+
+    /** Fails the scope, even if the work catches it. */
+    public ?\Throwable $storeError = null;
+
+    /** Whether a message for `doctrine://` joins the transaction despite a DispatchAfterCurrentBusStamp. */
+    public bool $joinsDeferred = false;
+
+    /** @param class-string[] $messageClasses */
+    private function __construct(
+        private array $messageClasses,
+        public bool $alsoSends,
+        public bool $logsSendErrors,
+        public Transactions $transactions,
+        public ?\Closure $store,
+    ) {}
+
+    /**
+     * @param class-string[] $messageClasses
+     * @param \Closure       $store          stores an envelope for the named transports, and returns it with its id
+     */
+    public static function create(
+        array $messageClasses,
+        bool $alsoSends,
+        bool $logsSendErrors,
+        Transactions $transactions,
+        \Closure $store,
+    ): self {
+        return new self($messageClasses, $alsoSends, $logsSendErrors, $transactions, $store);
+    }
+
+    /** A scope that stores nothing, and only holds sends back until its commit. */
+    public static function withoutMessages(Transactions $transactions): self
+    {
+        return new self([], false, false, $transactions, null);
+    }
+
+    public function lists(object|string $message): bool
+    {
+        foreach ($this->messageClasses as $class) {
+            if (is_a($message, $class, true)) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,391 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Scope;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\Runtime\Messenger\CapturingSender;
+use App\Outbox\Runtime\Messenger\DeduplicationLocks;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/** @internal the open scopes: stores the messages that they list, and holds sends back until the commit */
+final class Scopes
+{
+    /** @var list<Scope> innermost first */
+    private array $open = [];
+
+    /** @var list<Scope> ended inside a caller's transaction, with sends that wait for its end */
+    private array $waiting = [];
+
+    /** @var \WeakMap<EventIdStamp, true> */
+    private \WeakMap $stored;
+
+    private \Closure $findExisting;
+
+    public function __construct(
+        private LegacySends $legacySends,
+        private DeduplicationLocks $locks,
+        private ?LoggerInterface $logger = null,
+    ) {
+        $this->stored = new \WeakMap();
+    }
+
+    public function isOpen(): bool
+    {
+        return [] !== $this->open;
+    }
+
+    /** Returns the innermost scope that lists the message, or the class. */
+    public function findListing(object|string $message): ?Scope
+    {
+        foreach ($this->open as $scope) {
+            if ($scope->lists($message)) {
+                return $scope;
+            }
+        }
+
+        return null;
+    }
+
+    public function run(Scope $scope, callable $work, bool $ownsEntities = false, bool $readCommitted = false): mixed
+    {
+        $this->sendCommitted();
+        $result = $this->runInTransaction($scope, $work, $ownsEntities, $readCommitted);
+        if ($this->isOpen()) {
+            $this->handOver($scope, $this->open[0]);
+        } elseif ($scope->transactions->level() > 0) {
+            $this->waitForCaller($scope);
+        } else {
+            $this->send($scope->sends, $scope->rows, true);
+        }
+
+        return $result;
+    }
+
+    /** Like run(), but an error of $work is thrown after the commit of what it has done. */
+    public function runAndKeep(Scope $scope, callable $work, bool $readCommitted): mixed
+    {
+        $failure = null;
+        try {
+            $result = $this->run(
+                $scope,
+                static function () use ($work, &$failure) {
+                    try {
+                        return $work();
+                    } catch (\Throwable $failure) {
+                        return null;
+                    }
+                },
+                false,
+                $readCommitted,
+            );
+        } catch (\Throwable $error) {
+            if (null === $failure) {
+                throw $error;
+            }
+            $this->logger?->error('Could not commit or send the work of a failed outbox scope: {error}', [
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
+        }
+
+        return null === $failure ? $result : throw $failure;
+    }
+
+    /** Runs $work in a transaction that $commit ends, also after an error, and then sends what it has dispatched. */
+    public function runBeforeCommit(Scope $scope, \Closure $work, \Closure $commit): void
+    {
+        try {
+            $this->runInside($scope, $work);
+        } finally {
+            $commit();
+            $this->send($scope->sends, [], true);
+        }
+    }
+
+    public function afterCommit(callable $call): void
+    {
+        if ($this->ownsTransaction()) {
+            $run = static fn() => $call();
+            $this->open[0]->sends[] = DeferredSend::create([$run], [null], $run, false);
+        } else {
+            $call();
+        }
+    }
+
+    public function commitSoFar(): void
+    {
+        if (!$this->ownsTransaction()) {
+            return;
+        }
+        $scope = $this->open[0];
+        if (null !== $scope->storeError) {
+            throw $scope->storeError;
+        }
+        // What a port dispatches while it sends is not part of the work.
+        $this->open = [];
+        $isCommitted = false;
+        try {
+            $scope->transactions->commitSoFar(function () use ($scope, &$isCommitted): void {
+                $isCommitted = true;
+                [$sends, $rows, $scope->sends, $scope->rows] = [$scope->sends, $scope->rows, [], []];
+                $this->send($sends, $rows, true);
+                $this->legacySends->flushIfDue();
+            });
+        } catch (\Throwable $error) {
+            $scope->storeError = $isCommitted ? null : $error;
+
+            throw $error;
+        } finally {
+            $this->open = [$scope];
+        }
+    }
+
+    /** @param SenderInterface[] $senders */
+    public function joinsDeferred(array $senders): bool
+    {
+        return \in_array(true, array_column($this->open, 'joinsDeferred'), true) &&
+            [] !== $senders &&
+            $senders ===
+                array_filter(
+                    $senders,
+                    fn(object $sender): bool => $sender instanceof CapturingSender &&
+                        $this->open[0]->transactions->cover($sender->transport),
+                );
+    }
+
+    /** @param \Closure(string[]): string[] $findExisting returns those of the given ids that have a row */
+    public function noteStored(EventIdStamp $stamp, \Closure $findExisting): void
+    {
+        $this->findExisting = $findExisting;
+        $this->stored[$stamp] = true;
+        if ($this->isOpen() && $this->open[0]->transactions->level() === $this->open[0]->level) {
+            $this->open[0]->rows[$stamp->getEventId()] = true;
+        }
+    }
+
+    /**
+     * Takes an envelope in place of one of its transports.
+     *
+     * @param string[] $transports all that get the envelope, so that one row serves them
+     */
+    public function captureSend(
+        Envelope $envelope,
+        SenderInterface $sender,
+        string $transport,
+        array $transports,
+    ): Envelope {
+        $listing = $this->findListing($envelope->getMessage());
+        try {
+            if (null !== $listing && null === $this->rowOf($envelope)) {
+                $envelope = $this->store(static fn(): Envelope => ($listing->store)($envelope, $transports));
+            }
+        } finally {
+            if (DeduplicationLocks::areTakenBy($envelope)) {
+                $this->open[0]->sends[] = DeferredSend::onRollback(
+                    $envelope->getMessage(),
+                    $this->rowOf($envelope),
+                    fn() => $this->locks->release($envelope),
+                );
+            }
+        }
+        if (null === $listing && $this->open[0]->transactions->cover($sender)) {
+            return $sender->send($envelope);
+        }
+        if (null === $listing || $listing->alsoSends) {
+            $stamps = array_merge(...array_values($envelope->all()));
+            $send = fn(array $messages) => $this->legacySends->send(
+                new Envelope($messages[0], $stamps),
+                $sender,
+                $transport,
+            );
+            $this->defer([$envelope->getMessage()], [$this->rowOf($envelope)], $send);
+        }
+
+        return $envelope;
+    }
+
+    /**
+     * @param object[]                   $messages
+     * @param \Closure(object): Envelope $store
+     * @param \Closure(object[]): mixed  $send
+     */
+    public function capturePortCall(array $messages, \Closure $store, \Closure $send): void
+    {
+        if (!$this->isOpen()) {
+            throw new \LogicException('Outbox::publishThrough() must be called inside dualPublish() or storeOnly().');
+        }
+        [$toSend, $rowIds] = [[], []];
+        foreach ($messages as $message) {
+            $rowId = $this->rowOf($this->store(static fn(): Envelope => $store($message)));
+            if (($this->findListing($message) ?? $this->open[0])->alsoSends) {
+                $toSend[] = $message;
+                $rowIds[] = $rowId;
+            }
+        }
+        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $rowIds): void {
+            try {
+                $send($messages);
+            } catch (\Throwable $error) {
+                $this->legacySends->noteFailed($rowIds);
+
+                throw $error;
+            }
+        });
+    }
+
+    /**
+     * Sends what waited for a caller's transaction, if that has ended. Errors are logged: the scope has long returned.
+     */
+    public function sendCommitted(): void
+    {
+        while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
+            $this->send(array_shift($this->waiting)->sends, [], false);
+        }
+        $this->legacySends->flushIfDue();
+    }
+
+    /** A retry may begin its transaction before the rollback of the first try was noticed. */
+    public function releaseRolledBackLocks(): void
+    {
+        $sends = array_merge(...array_column([...$this->open, ...$this->waiting], 'sends'));
+        $holders = array_values(array_filter($sends, static fn(DeferredSend $send): bool => $send->needsUndo()));
+        // The rows of an open scope's own level exist as long as it does.
+        $rolledBack = $this->findRolledBack($holders, array_merge(...array_column($this->open, 'rows')));
+        foreach ($holders as $holder) {
+            $holder->undo($rolledBack);
+        }
+    }
+
+    private function ownsTransaction(): bool
+    {
+        return 1 === \count($this->open) && $this->open[0]->transactions->canCommitSoFar();
+    }
+
+    private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities, bool $readCommitted): mixed
+    {
+        try {
+            return $scope->transactions->run(fn() => $this->runInside($scope, $work), $ownsEntities, $readCommitted);
+        } catch (\Throwable $error) {
+            foreach ($scope->sends as $send) {
+                $send->undo();
+            }
+
+            throw $error;
+        }
+    }
+
+    private function runInside(Scope $scope, callable $work): mixed
+    {
+        $scope->level = $scope->transactions->level();
+        array_unshift($this->open, $scope);
+        try {
+            $result = $work();
+        } finally {
+            array_shift($this->open);
+        }
+
+        return null === $scope->storeError ? $result : throw $scope->storeError;
+    }
+
+    /** @param \Closure(): Envelope $store */
+    private function store(\Closure $store): Envelope
+    {
+        try {
+            return $store();
+        } catch (\Throwable $error) {
+            // Code that swallows errors of the bus must not commit its data without the message.
+            foreach ($this->open as $scope) {
+                $scope->storeError ??= $error;
+            }
+
+            throw $error;
+        }
+    }
+
+    private function rowOf(Envelope $envelope): ?string
+    {
+        $stamp = $envelope->last(EventIdStamp::class);
+
+        return null !== $stamp && isset($this->stored[$stamp]) ? $stamp->getEventId() : null;
+    }
+
+    private function defer(array $messages, array $rowIds, \Closure $send): void
+    {
+        $this->open[0]->sends[] = DeferredSend::create($messages, $rowIds, $send, $this->open[0]->logsSendErrors);
+    }
+
+    private function handOver(Scope $inner, Scope $outer): void
+    {
+        array_push($outer->sends, ...$inner->sends);
+        if ($inner->level === $outer->level) {
+            $outer->rows += $inner->rows;
+        }
+    }
+
+    /** DBAL does not report a commit, so a row of the scope has to tell later whether the caller committed. */
+    private function waitForCaller(Scope $scope): void
+    {
+        $witness = array_key_first($scope->rows);
+        [$now, $later] = [[], []];
+        foreach ($scope->sends as $send) {
+            $send->rowIds = array_map(static fn(?string $id): ?string => $id ?? $witness, $send->rowIds);
+            if (\in_array(null, $send->rowIds, true)) {
+                $now[] = $send;
+            } else {
+                $later[] = $send;
+            }
+        }
+        // Without a row nothing can tell. These go out inside the caller's transaction, as they would without a scope.
+        $this->send($now, [], true);
+        $scope->sends = $later;
+        if ([] !== $later) {
+            $this->waiting[] = $scope;
+        }
+    }
+
+    /**
+     * @param list<DeferredSend>  $sends
+     * @param array<string, true> $committed rows that are known to exist
+     */
+    private function send(array $sends, array $committed, bool $mayThrow): void
+    {
+        $thrown = null;
+        $rolledBack = null;
+        foreach ($sends as $send) {
+            try {
+                $send->send($rolledBack ??= $this->findRolledBack($sends, $committed));
+            } catch (\Throwable $error) {
+                if ($mayThrow && !$send->logsErrors && null === $thrown) {
+                    $thrown = $error;
+                } else {
+                    $this->logger?->error('Could not send {class} after the commit: {error}', [
+                        'class' => $send->describe(),
+                        'error' => $error->getMessage(),
+                        'exception' => $error,
+                    ]);
+                }
+            }
+        }
+        if (null !== $thrown) {
+            throw $thrown;
+        }
+    }
+
+    /**
+     * @param list<DeferredSend>  $sends
+     * @param array<string, true> $committed
+     *
+     * @return string[]
+     */
+    private function findRolledBack(array $sends, array $committed): array
+    {
+        $ids = array_merge(...array_map(static fn(DeferredSend $send): array => $send->rowIds, $sends));
+        $unsure = array_diff(array_unique(array_filter($ids)), array_keys($committed));
+
+        return [] === $unsure ? [] : array_diff($unsure, ($this->findExisting)($unsure));
+    }
+}

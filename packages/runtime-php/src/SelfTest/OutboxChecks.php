@@ -1,0 +1,88 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\SelfTest;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\OutboxInterface;
+use App\Outbox\Runtime\Doctrine\Sql;
+use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
+use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\StorageSettings;
+use Doctrine\ORM\EntityManagerInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\MessageBus;
+use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
+
+/**
+ * Tests the application's outbox with a bus of its own, so that none of the application's transports gets a message.
+ */
+final class OutboxChecks
+{
+    private const TABLE = StorageSettings::OUTBOX_TABLE;
+
+    public function __construct(
+        private OutboxInterface $outbox,
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private Scopes $scopes,
+        private LegacySends $legacySends,
+    ) {}
+
+    public function commit(): void
+    {
+        $this->withProbe(function (\Closure $dispatch, FakeBroker $broker, string $id): void {
+            $this->outbox->dualPublish([Probe::class], static function () use ($dispatch, $broker, $id): void {
+                $dispatch();
+                Probe::expect([] === $broker->received($id), 'The message was sent before the commit.');
+            });
+            // A new connection sees only what is committed.
+            $this->entityManager->getConnection()->close();
+            Probe::expect('pending' === $this->statusOf($id), 'No pending row was committed.');
+            Probe::expect([new Probe()] == $broker->received($id), 'The message was not sent once after the commit.');
+        });
+    }
+
+    public function rollback(): void
+    {
+        $this->withProbe(function (\Closure $dispatch, FakeBroker $broker, string $id): void {
+            $connection = $this->entityManager->getConnection();
+            $connection->beginTransaction();
+            try {
+                $this->outbox->dualPublish([Probe::class], $dispatch);
+            } finally {
+                $connection->rollBack();
+            }
+            $this->scopes->sendCommitted();
+            Probe::expect(false === $this->statusOf($id), 'The row outlived the rollback of its transaction.');
+            Probe::abort(fn($fail) => $this->outbox->dualPublish([Probe::class], fn() => [$dispatch(), $fail()]));
+            Probe::expect(false === $this->statusOf($id), 'The row outlived the failure of its work.');
+            Probe::expect([] === $broker->received($id), 'The message was sent despite the rollback.');
+        });
+    }
+
+    /** Gives $check a closure that dispatches a probe, its broker and its new id. Deletes only the row with that id. */
+    public function withProbe(\Closure $check): void
+    {
+        [$broker, $stamp] = [new FakeBroker(), new EventIdStamp()];
+        $senders = new OutboxSendersLocator($broker, $this->scopes, $this->legacySends);
+        $bus = new MessageBus([new SendMessageMiddleware($senders)]);
+        try {
+            $check(static fn(): Envelope => $bus->dispatch(new Probe(), [$stamp]), $broker, $stamp->getEventId());
+        } finally {
+            $this->entityManager->getConnection()->executeStatement("DELETE {$this->from($stamp->getEventId())}");
+        }
+    }
+
+    public function statusOf(string $id): string|false
+    {
+        return $this->entityManager->getConnection()->fetchOne("SELECT status {$this->from($id)}");
+    }
+
+    private function from(string $id): string
+    {
+        return "FROM {$this->sql->table(self::TABLE)} WHERE id = {$this->sql->id($id)}";
+    }
+}

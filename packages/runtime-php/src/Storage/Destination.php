@@ -1,0 +1,36 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Storage;
+
+/** Where a stored message goes: to transports of Messenger, or to a method of one of the application's ports. */
+final class Destination
+{
+    /** @param list<string> $transports */
+    private function __construct(public array $transports, public ?string $port, public ?string $method) {}
+
+    /** @param list<string> $names */
+    public static function transports(array $names): self
+    {
+        return new self($names, null, null);
+    }
+
+    public static function port(string $port, string $method): self
+    {
+        return new self([], $port, $method);
+    }
+
+    public static function fromPayload(array $payload): self
+    {
+        return new self($payload['transports'] ?? [], $payload['port'] ?? null, $payload['method'] ?? null);
+    }
+
+    /** Debezium's connector routes by `transports`, which has to stay the last and longest key of the payload. */
+    public function toPayload(): array
+    {
+        return null === $this->port
+            ? ['transports' => $this->transports]
+            : ['port' => $this->port, 'method' => $this->method];
+    }
+}

@@ -1,0 +1,308 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Storage;
+
+use App\Outbox\Runtime\Doctrine\Sql;
+use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\EventId;
+use App\Outbox\StorageSettings;
+use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\UniqueConstraintViolationException;
+use Doctrine\ORM\EntityManagerInterface;
+
+/** Uses the default entity manager's connection, so that a row commits together with the entities. */
+final class DoctrineOutboxRepository implements OutboxRepository
+{
+    private const TABLE = StorageSettings::OUTBOX_TABLE;
+    private const IS_PARTITIONED = StorageSettings::OUTBOX_IS_PARTITIONED;
+    private const AGGREGATE_TYPE = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
+    private const AGGREGATE_ID = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;
+
+    /** A longer payload is read only when its turn comes, so that a batch stays within PHP's memory limit. */
+    private const MAX_INLINE_LENGTH = 32_000;
+
+    private string $typeColumn = StorageSettings::OUTBOX_TYPE_COLUMN;
+    private string $aggregateColumns = self::AGGREGATE_TYPE . ', ' . self::AGGREGATE_ID;
+
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private Transactions $transactions,
+    ) {}
+
+    public function store(OutboxRow $message): bool
+    {
+        // The key of a partitioned table includes the time, so it would accept the id again a second later.
+        if (self::IS_PARTITIONED && [] !== $this->findExisting([$message->id])) {
+            return false;
+        }
+        $payload = str_starts_with($message->payload, '{"') ? $this->sql->withStoredAt() : '?';
+        $insert = "INSERT INTO {$this->table()}
+            (id, $this->aggregateColumns, $this->typeColumn, payload, occurred_at, available_at, status, last_error)
+            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, $payload, {$this->now()}, {$this->now()}, 'pending', ?)";
+        $values = [
+            $message->aggregateType,
+            $message->aggregateId,
+            $message->type,
+            $this->sql->escape($message->payload),
+            $message->legacyNote,
+        ];
+        try {
+            // On PostgreSQL an error would abort the transaction.
+            return $this->connection()->executeStatement(
+                $this->sql->isPostgresql() ? "$insert ON CONFLICT DO NOTHING" : $insert,
+                $values,
+            ) > 0;
+        } catch (UniqueConstraintViolationException) {
+            return false;
+        }
+    }
+
+    public function findExisting(array $ids): array
+    {
+        return $this->selectIds("id IN ({$this->sql->ids($ids)})");
+    }
+
+    public function withLocks(callable $work): mixed
+    {
+        $connection = $this->connection();
+        // A transport may roll back a transaction of its own, which must not spoil the batch.
+        $lackedSavepoints = !$connection->isTransactionActive() && $this->transactions->enableSavepoints();
+        try {
+            if ($this->sql->isMysql()) {
+                // REPEATABLE READ would lock the gaps between rows, and block the application's inserts.
+                $connection->executeStatement('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+            }
+            $connection->beginTransaction();
+            if ($this->sql->isPostgresql()) {
+                // With statistics from an empty outbox, the planner would sort a whole backlog for each batch.
+                $connection->executeQuery("SELECT set_config('enable_seqscan', 'off', true),
+                    set_config('enable_bitmapscan', 'off', true),
+                    set_config('enable_sort', 'off', true),
+                    set_config('jit', 'off', true)");
+            }
+            $result = $work();
+            $connection->commit();
+
+            return $result;
+        } catch (\Throwable $error) {
+            $this->transactions->rollBack();
+            // The connection may be lost. The next query opens a new one.
+            $connection->close();
+
+            throw $error;
+        } finally {
+            if ($lackedSavepoints && !$connection->isTransactionActive()) {
+                $connection->setNestTransactionsWithSavepoints(false);
+            }
+        }
+    }
+
+    /**
+     * Throws if the transaction of withLocks() is gone. After a lost connection, DBAL would silently go on with a new
+     * one.
+     */
+    public function assertLocks(): void
+    {
+        if (!$this->connection()->isTransactionActive()) {
+            throw new \RuntimeException('The transaction of the batch has ended, as after a lost connection.');
+        }
+        $this->connection()->fetchOne('SELECT 1');
+    }
+
+    public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
+    {
+        $types =
+            [] === $exceptTypes
+                ? ''
+                : "AND $this->typeColumn NOT IN (" . implode(', ', array_fill(0, \count($exceptTypes), '?')) . ')';
+        // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
+        $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
+
+        return $this->lock(
+            $this->table(),
+            "occurred_at >= {$this->sql->time($cutOverAt)} $types ORDER BY $order LIMIT $limit",
+            array_values($exceptTypes),
+        );
+    }
+
+    /**
+     * @param string[] $ids
+     *
+     * @return array<string, OutboxRow> by id, those that are still due and that no other relay holds
+     */
+    public function lockPending(array $ids): array
+    {
+        // By any other index, MySQL would lock rows that are not in the list.
+        $table = $this->table() . ($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+
+        return [] === $ids ? [] : array_column($this->lock($table, "id IN ({$this->sql->ids($ids)})"), null, 'id');
+    }
+
+    /** @param string[] $ids */
+    public function markDropped(array $ids): void
+    {
+        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = 'dropped: low priority'");
+    }
+
+    public function markSent(array $ids): void
+    {
+        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = NULL");
+    }
+
+    /** @param string[] $ids */
+    public function clearPayloads(array $ids): void
+    {
+        $this->update($ids, "payload = '{}'", [], "AND status = 'sent'");
+    }
+
+    public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
+    {
+        $this->update(
+            [$id],
+            "attempts = $attempts, last_error = ?, available_at = {$this->now($delayInSeconds)}",
+            [$this->toText($error)],
+            "AND status = 'pending'",
+        );
+    }
+
+    public function markFailed(string $id, int $attempts, string $error): void
+    {
+        $this->update(
+            [$id],
+            "status = 'failed', attempts = $attempts, last_error = ?",
+            [$this->toText($error)],
+            "AND status = 'pending'",
+        );
+    }
+
+    public function retryFailed(int $limit, array $ids = [], ?string $type = null): int
+    {
+        $filter =
+            ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})") .
+            (null === $type ? '' : " AND $this->typeColumn = ?");
+        $failed = $this->selectIds(
+            "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
+            null === $type ? [] : [$type],
+        );
+
+        return $this->update(
+            $failed,
+            "status = 'pending', attempts = 0, last_error = NULL, available_at = {$this->now()}",
+            [],
+            "AND status = 'failed'",
+        );
+    }
+
+    public function purgeSent(int $limit, int $days): int
+    {
+        $before = $this->now(-$days * 86400);
+        $ids = $this->selectIds(
+            "status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit",
+        );
+
+        return [] === $ids
+            ? 0
+            : (int) $this->connection()->executeStatement(
+                "DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'",
+            );
+    }
+
+    public function sample(string $status, int $limit, \DateTimeInterface $since): array
+    {
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT $this->typeColumn, COUNT(*), {$this->sql->secondsSince('MIN(occurred_at)')}
+            FROM (
+                SELECT $this->typeColumn, occurred_at FROM {$this->table()}
+                WHERE status = ? AND occurred_at >= {$this->sql->time($since)} ORDER BY occurred_at LIMIT $limit
+            ) oldest
+            GROUP BY $this->typeColumn",
+            [$status],
+        );
+
+        return array_combine(
+            array_column($rows, 0),
+            array_map(
+                static fn(array $row): array => ['count' => (int) $row[1], 'oldestInSeconds' => (int) $row[2]],
+                $rows,
+            ),
+        );
+    }
+
+    /** @return list<OutboxRow> */
+    private function lock(string $table, string $condition, array $values = []): array
+    {
+        $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
+        $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, $this->aggregateColumns,
+            CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')}
+            FROM $table
+            WHERE status = 'pending' AND available_at <= {$this->now()} AND $condition {$this->sql->skipLocked()}",
+            $values,
+        );
+
+        return array_map(function (array $columns): OutboxRow {
+            [$hex, $type, $aggregate, $aggregateId, $json, $attempts, $age] = $columns;
+            $id = EventId::fromHex($hex);
+            $row = OutboxRow::create($id, $type, $aggregate, $aggregateId, $json ?? '', (int) $attempts, (int) $age);
+
+            return null === $json ? $row->loadLazily(fn(): string => $this->readPayload($id)) : $row;
+        }, $rows);
+    }
+
+    private function readPayload(string $id): string
+    {
+        return (string) $this->connection()->fetchOne(
+            "SELECT {$this->sql->json('payload')} FROM {$this->table()} WHERE id = {$this->sql->id($id)}",
+        );
+    }
+
+    /** @return string[] */
+    private function selectIds(string $condition, array $values = []): array
+    {
+        return array_map(
+            [EventId::class, 'fromHex'],
+            $this->connection()->fetchFirstColumn(
+                "SELECT {$this->sql->hex('id')} FROM {$this->table()} WHERE $condition",
+                $values,
+            ),
+        );
+    }
+
+    /** @param string[] $ids */
+    private function update(array $ids, string $changes, array $values = [], string $condition = ''): int
+    {
+        return [] === $ids
+            ? 0
+            : (int) $this->connection()->executeStatement(
+                "UPDATE {$this->table()} SET $changes WHERE id IN ({$this->sql->ids($ids)}) $condition",
+                $values,
+            );
+    }
+
+    /** An error may quote bytes that a text column refuses. */
+    private function toText(string $error): string
+    {
+        return $this->sql->escape(
+            json_decode(json_encode(str_replace("\0", ' ', substr($error, 0, 2000)), \JSON_INVALID_UTF8_SUBSTITUTE)),
+        );
+    }
+
+    private function now(int $plusSeconds = 0): string
+    {
+        return $this->sql->now(self::TABLE, 'occurred_at', $plusSeconds);
+    }
+
+    private function table(): string
+    {
+        return $this->sql->table(self::TABLE);
+    }
+
+    private function connection(): Connection
+    {
+        return $this->entityManager->getConnection();
+    }
+}

@@ -1,0 +1,53 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Storage;
+
+/** A row of the outbox. It is no entity: rows are written through DBAL, which also works during a flush. */
+final class OutboxRow
+{
+    /** What the row is inserted with in `last_error`: see LegacyNotes. */
+    public ?string $legacyNote = null;
+
+    private ?\Closure $readPayload = null;
+
+    private function __construct(
+        public string $id,
+        public string $type,
+        public string $aggregateType,
+        public string $aggregateId,
+        public string $payload,
+        public int $attempts,
+        public int $ageInSeconds,
+    ) {}
+
+    /** @param string $payload JSON */
+    public static function create(
+        string $id,
+        string $type,
+        string $aggregateType,
+        string $aggregateId,
+        string $payload,
+        int $attempts = 0,
+        int $ageInSeconds = 0,
+    ): self {
+        return new self($id, $type, $aggregateType, $aggregateId, $payload, $attempts, $ageInSeconds);
+    }
+
+    /** Makes each use of `$payload` call $read, so that a batch does not hold all its large payloads in memory. */
+    public function loadLazily(\Closure $read): self
+    {
+        $this->readPayload = $read;
+        unset($this->payload);
+
+        return $this;
+    }
+
+    public function __get(string $name): string
+    {
+        return 'payload' === $name
+            ? ($this->readPayload)()
+            : throw new \LogicException(sprintf('A row of the outbox has no property "%s".', $name));
+    }
+}

@@ -1,0 +1,33 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Testing;
+
+use App\Outbox\InboxInterface;
+use App\Outbox\Runtime\EventId;
+
+/** An inbox for tests. It needs no database. */
+final class InMemoryInbox implements InboxInterface
+{
+    /** @var array<string, array<string, true>> by consumer and event id */
+    private array $handled = [];
+
+    /** @param bool $skipsDuplicates by the message's own `eventId`; off by default, since tests often reuse one id */
+    public function __construct(private bool $skipsDuplicates = false) {}
+
+    public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
+    {
+        $eventId = $this->skipsDuplicates ? EventId::of($message) : null;
+        if (null === $eventId) {
+            return $work();
+        }
+        if (isset($this->handled[$consumer][$eventId])) {
+            return null;
+        }
+        $result = $work();
+        $this->handled[$consumer][$eventId] = true;
+
+        return $result;
+    }
+}

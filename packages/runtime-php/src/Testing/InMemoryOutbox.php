@@ -1,0 +1,107 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Testing;
+
+use App\Outbox\ClientCall;
+use App\Outbox\EventIdStamp;
+use App\Outbox\OutboxInterface;
+use App\Outbox\Runtime\EventId;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\MessageBusInterface;
+
+/**
+ * An outbox for tests. It needs no database and holds nothing back: what a scope dispatches reaches the test's bus at
+ * once.
+ */
+final class InMemoryOutbox implements OutboxInterface
+{
+    /** @var list<object> */
+    private array $messages = [];
+
+    /** @param MessageBusInterface|null $relayTo gets the envelopes of store() that only the relay would send */
+    public function __construct(private ?MessageBusInterface $relayTo = null) {}
+
+    /** @return list<object> the messages that store() and publishThrough() were given */
+    public function messages(): array
+    {
+        return $this->messages;
+    }
+
+    public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
+    {
+        $envelope = Envelope::wrap($message, $stamps);
+        if (null === $envelope->last(EventIdStamp::class)) {
+            $envelope = $envelope->with(new EventIdStamp(EventId::of($envelope->getMessage())));
+        }
+        $this->messages[] = $envelope->getMessage();
+        if (!$alsoSends) {
+            $this->relayTo?->dispatch($envelope);
+        }
+
+        return $envelope;
+    }
+
+    public function dualPublish(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        return $work();
+    }
+
+    public function storeOnly(
+        array $messageClasses,
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        return $work();
+    }
+
+    public function publishThrough(string $port, string $method, array $messages): void
+    {
+        array_push($this->messages, ...array_values($messages));
+        self::findPort($port)?->$method(...$messages);
+    }
+
+    public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
+    {
+        ClientCall::invoke($client, $method, $arguments);
+    }
+
+    public function transactional(
+        callable $work,
+        bool $logSendErrors = false,
+        bool $readCommitted = false,
+        bool $keep = false,
+    ): mixed {
+        return $work();
+    }
+
+    public function commitSoFar(): void {}
+
+    public function afterCommit(callable $call): void
+    {
+        $call();
+    }
+
+    /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */
+    private static function findPort(string $type): ?object
+    {
+        foreach (debug_backtrace() as $frame) {
+            $properties = isset($frame['object']) ? get_mangled_object_vars($frame['object']) : [];
+            foreach (array_merge($frame['args'] ?? [], $properties) as $value) {
+                if ($value instanceof $type) {
+                    return $value;
+                }
+            }
+        }
+
+        return null;
+    }
+}
