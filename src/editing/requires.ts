@@ -113,3 +113,13 @@ function requiredBy(statement: ts.Statement): string | null {
   const isPlain = ts.isVariableStatement(statement) || ts.isExpressionStatement(statement);
   return isPlain ? (/^(?:[^=(]*=\s*)?require\((['"])(.*?)\1\)/.exec(statement.getText())?.[2] ?? null) : null;
 }
+
+export function isRequire(node: ts.Node): node is ts.CallExpression & { readonly expression: ts.Identifier } {
+  return ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === 'require';
+}
+
+/** Returns the specifier of `require('x')`, and null for any other node. */
+export function requiredModule(node: ts.Node | undefined): string | null {
+  const [specifier] = node !== undefined && isRequire(node) ? node.arguments : [];
+  return specifier !== undefined && ts.isStringLiteralLike(specifier) ? specifier.text : null;
+}

@@ -1,4 +1,5 @@
 import { ormIds, type OrmId, type ServiceConfig } from '../core/config.js';
+import { findSpecifiers } from '../core/import-specifiers.js';
 import { parseLooseJson, toObject } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { ormPackages } from './stacks.js';
@@ -62,8 +63,7 @@ export function detectOrm(
 }
 
 function importsIn(text: string): readonly string[] {
-  const code = text.replaceAll(/^[ \t]*\/\/.*$/gm, '');
-  return [...code.matchAll(/\b(?:from\s*|require\(|import\()['"]([^'"\n]+)['"]/g)].map(([, name = '']) => name);
+  return findSpecifiers(text.replaceAll(/^[ \t]*\/\/.*$/gm, ''));
 }
 
 function isOf(id: OrmId, specifier: string): boolean {

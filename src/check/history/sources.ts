@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { findSpecifiers } from '../../core/import-specifiers.js';
 import { readFacts } from '../../frontends/typescript/facts.js';
 import { parseScript } from '../../frontends/typescript/parse.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -60,7 +61,7 @@ function targetsOf(from: string, specifier: string): readonly string[] {
     .map((folder) => joinPath(folder, specifier.replace(/^[@~](?=\/)/, 'src')));
 }
 
-const IMPORTED = /(?:\bfrom|\bimport|\brequire\s*\(|\bimport\s*\()\s*(['"])((?:\.|src\/|[@~]\/)[^'"\n]*)\1/g;
+const OWN_MODULE = /^(?:\.|src\/|[@~]\/)/;
 const SQL_FILE = /(['"`])(?:[^'"`\n]*\/)?([^'"`/\n]+\.sql)\1/g;
 /** How many files a migration may bring along. */
 const MOST = 40;
@@ -72,7 +73,9 @@ export function broughtAlong(workspace: Workspace, migration: MigrationFile): re
     if (found.size > MOST) break;
     const imported = file.endsWith('.sql')
       ? []
-      : [...text.matchAll(IMPORTED)].flatMap(([, , specifier = '']) => sourceAt(workspace, file, specifier) ?? []);
+      : findSpecifiers(text)
+          .filter((specifier) => OWN_MODULE.test(specifier))
+          .flatMap((specifier) => sourceAt(workspace, file, specifier) ?? []);
     const named = file.endsWith('.sql')
       ? []
       : [...text.matchAll(SQL_FILE)].flatMap(([, , name = '']) =>

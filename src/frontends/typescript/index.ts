@@ -1,3 +1,4 @@
+import { findSpecifiers } from '../../core/import-specifiers.js';
 import { ts } from '../../core/typescript.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
 import { buildOf } from '../../workspace/package.js';
@@ -7,7 +8,7 @@ import { readFacts } from './facts.js';
 import { withoutFlow } from './flow.js';
 import { isScript, LARGEST_SOURCE, parseScript, syntaxErrorOf } from './parse.js';
 import { moduleLinks } from './resolve-modules.js';
-import { findSources, isTestSuite, scanImports } from './sources.js';
+import { findSources, isTestSuite } from './sources.js';
 
 let version: string | undefined;
 
@@ -16,7 +17,7 @@ export const typescriptFrontend: Frontend = {
   isSource: isScript,
   findSources,
   isTestSuite,
-  scanImports,
+  scanImports: findSpecifiers,
   read: readSource,
   version: () => (version ??= [buildOf('frontends'), buildOf('ir'), ts.version].join('\0')),
   linkModules: moduleLinks,

@@ -5,9 +5,6 @@ import { isScript } from './parse.js';
 /** The top level of a test file: `describe('orders', () => …`. */
 const SUITE = /^(?:describe|it)\(['"`].{0,200},\s*(?:async\s*)?(?:function\s*)?\((?:done)?\)/m;
 
-/** `from 'x'`, `import 'x'`, `import('x')`, `require('x')`. A match in a comment only adds a file. */
-const IMPORTS = /(?<!['"`])\b(?:from|import|require)\s*\(?\s*['"`]([^'"`\n$]+)['"`]/g;
-
 /** Returns the scripts, without tests and without JavaScript that was compiled from a file beside it. */
 export function findSources(files: readonly string[], disabled: DisabledHeuristics): string[] {
   const all = new Set(files);
@@ -18,8 +15,4 @@ export function findSources(files: readonly string[], disabled: DisabledHeuristi
 
 export function isTestSuite(text: string): boolean {
   return SUITE.test(text);
-}
-
-export function scanImports(text: string): readonly string[] {
-  return Array.from(text.matchAll(IMPORTS), ([, specifier = '']) => specifier);
 }

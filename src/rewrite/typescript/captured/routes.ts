@@ -1,4 +1,5 @@
 import { groupBy } from '../../../core/group.js';
+import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { routesIn } from '../../../generate/code/captured-routes.js';
@@ -165,7 +166,7 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
     present.transport === route.transport &&
     present.connection === route.connection &&
     hasClient &&
-    (content.match(/(?<=(?:from |require\()['"])[^'"]+/g) ?? []).every((specifier) => text.includes(specifier)) &&
+    findSpecifiers(content).every((specifier) => text.includes(specifier)) &&
     (present.destinations.includes('*') || route.destinations.every((each) => present.destinations.includes(each)))
   );
 }

@@ -1,6 +1,7 @@
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../editing/ast.js';
+import { requiredModule } from '../../../editing/requires.js';
 import { findVariable, referencedNames } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
@@ -118,11 +119,8 @@ function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
       ? code.project.source(imported.file)
       : null;
   }
-  const [specifier] = ts.isCallExpression(node) && node.expression.getText() === 'require' ? node.arguments : [];
-  const file =
-    specifier !== undefined && ts.isStringLiteralLike(specifier)
-      ? code.project.resolve(specifier.text, source.fileName)
-      : null;
+  const specifier = requiredModule(node);
+  const file = specifier === null ? null : code.project.resolve(specifier, source.fileName);
   return file === null ? null : code.project.source(file);
 }
 

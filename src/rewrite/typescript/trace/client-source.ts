@@ -1,6 +1,7 @@
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
+import { isRequire } from '../../../editing/requires.js';
 import type { ClientSource, RouteImport } from '../../../generate/code/route-file.js';
 import { decoratorNames, findIn, isAssignment, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
@@ -187,7 +188,7 @@ function findImport(code: Code, source: ts.SourceFile, name: string): RouteImpor
   const variable = declaration === null ? undefined : ts.findAncestor(declaration, ts.isVariableDeclaration);
   if (declaration === null || variable === undefined) return null;
   const value = variable.initializer;
-  if (value !== undefined && ts.isCallExpression(value) && value.expression.getText() === 'require') {
+  if (value !== undefined && isRequire(value)) {
     if (declaration === variable) return from(value.arguments[0], '*');
     const isFlat = ts.isBindingElement(declaration) && declaration.parent === variable.name;
     return isFlat ? from(value.arguments[0], declaration.propertyName?.getText() ?? name) : null;

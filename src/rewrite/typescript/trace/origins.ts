@@ -1,6 +1,7 @@
 import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
+import { isRequire } from '../../../editing/requires.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
 import { oncePerView, type Code } from './code.js';
@@ -141,8 +142,7 @@ export function packageExportOf(
     const object = packageExportOf(code, node.expression);
     return object === null ? null : { module: object.module, name: node.name.text };
   }
-  if (ts.isCallExpression(node) && node.expression.getText() === 'require')
-    return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
+  if (isRequire(node)) return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
   if (!ts.isIdentifier(node)) return null;
   const imported = importOf(code, node.getSourceFile(), node.text);
   if (imported !== null && 'package' in imported)

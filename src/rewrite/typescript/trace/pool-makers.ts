@@ -2,6 +2,7 @@ import { oncePerObject } from '../../../core/memo.js';
 import { posix } from 'node:path';
 import type { OrmId } from '../../../core/config.js';
 import { ts } from '../../../core/typescript.js';
+import { isRequire } from '../../../editing/requires.js';
 import type { Code } from './code.js';
 import { packageExportOf } from './origins.js';
 import { baseOf, isOfNestModule } from './pools.js';
@@ -133,7 +134,7 @@ export function nameOf(code: Code, node: Maker): string {
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
   const found = isOfResult ? null : packageExportOf(code, callee);
-  return found === null || node.getText().match(/^require\([^()]*\)$/) !== null ? '' : `${found.module}:${found.name}`;
+  return found === null || isRequire(node) ? '' : `${found.module}:${found.name}`;
 }
 
 /** Returns null unless the node sets up a Nest module of the ORM. */

@@ -1,3 +1,4 @@
+import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { ts } from '../../../core/typescript.js';
 import { isInFolder } from '../../../workspace/paths.js';
@@ -8,8 +9,6 @@ import { filesIn } from '../../../workspace/workspace.js';
 
 /** Files that only a migration tool, a seed or a script loads. */
 const TOOLING = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|cli|ormconfig|knexfile|tools?)(?:[/.-]|$)/i;
-
-const SPECIFIER = /(?:from |require\(|import[( ])['"]([^'"]+)['"]/g;
 
 export interface Source {
   readonly file: string;
@@ -28,8 +27,8 @@ const knownImports = oncePerObject((_: Project) => new Map<string, readonly stri
 /** Returns the files of the project that a source loads at run time. */
 function importsOf(project: Project, { file, text }: Source): readonly string[] {
   return getOrMake(knownImports(project), file, () =>
-    [...text.replace(/^(?:im|ex)port type [^'"=;]*['"].*/gm, '').matchAll(SPECIFIER)].flatMap(
-      ([, specifier = '']) => project.resolve(specifier, file) ?? [],
+    findSpecifiers(text.replace(/^(?:im|ex)port type [^'"=;]*['"].*/gm, '')).flatMap(
+      (specifier) => project.resolve(specifier, file) ?? [],
     ),
   );
 }
@@ -100,7 +99,7 @@ export const isImported = oncePerService((code: Code, file: string): boolean => 
 
 /** Like `importsOf`, with the imports of types. */
 const allImportsOf = oncePerPair((project: Project, { file, text }: Source) =>
-  [...text.matchAll(SPECIFIER)].map(([, specifier = '']) => project.resolve(specifier, file)),
+  findSpecifiers(text).map((specifier) => project.resolve(specifier, file)),
 );
 
 /** Returns the nodes that pass a test, in those files of the service whose text matches all `mentions`. */

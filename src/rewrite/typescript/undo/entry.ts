@@ -1,3 +1,4 @@
+import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { projectOf } from '../../../editing/project.js';
 import { withoutExports } from '../../../generate/code/entry.js';
 import { exportsIn } from '../../../workspace/entry.js';
@@ -5,12 +6,10 @@ import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { textAfter, undoRecords, type UndoFile } from '../../engine/undo-records.js';
 
-const SPECIFIER = /(?:\bfrom |\bimport |\b(?:require|import)\()['"]([^'"]+)['"]/g;
-
 /** Whether the text of a file imports another file. */
 export function importsFile(workspace: Workspace, file: string, text: string, target: string): boolean {
   const { resolve } = projectOf(workspace);
-  return [...text.matchAll(SPECIFIER)].some(([, specifier = '']) => resolve(specifier, file) === target);
+  return findSpecifiers(text).some((specifier) => resolve(specifier, file) === target);
 }
 
 /** Returns an entry without the exports that a rewrite added and nothing uses, and whether that is all of them. */

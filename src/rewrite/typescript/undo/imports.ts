@@ -3,6 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { lineOf, walk } from '../../../editing/ast.js';
 import { elementRanges } from '../../../editing/deletions.js';
 import { parse } from '../../../editing/edits.js';
+import { requiredModule } from '../../../editing/requires.js';
 
 /** An `import` or a top-level `require` that has its lines to itself. */
 interface Import {
@@ -38,9 +39,11 @@ function readImport({ importClause: clause, moduleSpecifier }: ts.ImportDeclarat
 }
 
 function readRequire(node: ts.Statement): Bindings | null {
-  const module = /^(?:(?:const|let|var) [^=(]*=\s*)?require\((['"])([^'"]*)\1\);?$/.exec(node.getText())?.[2];
-  if (module === undefined) return null;
-  const name = ts.isVariableStatement(node) ? node.declarationList.declarations[0]?.name : undefined;
+  const [variable, ...others] =
+    ts.isVariableStatement(node) && node.modifiers === undefined ? node.declarationList.declarations : [];
+  const module = requiredModule(ts.isExpressionStatement(node) ? node.expression : variable?.initializer);
+  if (module === null || others.length > 0) return null;
+  const name = variable?.name;
   const elements = name !== undefined && ts.isObjectBindingPattern(name) ? name.elements : [];
   const names = name !== undefined && ts.isIdentifier(name) ? [name.text] : elements.map((each) => each.name.getText());
   return { module, names, elements };
