@@ -91,8 +91,6 @@ export const refusalReasons = {
   'parallel-writes': explicitOnly(
     'Database calls are started in parallel; the one connection of a transaction runs one at a time.',
   ),
-  'stream-in-span':
-    'A query is read as a stream inside what becomes the transaction; it keeps the one connection busy.',
   'external-await':
     'A call outside the database can neither run in the transaction nor wait for the commit, or a loop polls the database after the publish.',
   'unknown-call':

@@ -10,7 +10,7 @@ import { leadsTo } from '../trace/background.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { checkCatches } from '../rules/catch-rules.js';
 import { Code } from '../trace/code.js';
-import { placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/external-places.js';
 import { renderOptions, planTransaction, type TransactionNeeds } from './options.js';
 import { capturePublishes } from './publish-rules.js';
 import { planEvents, type ScopeEvent } from './routes.js';

@@ -7,7 +7,7 @@ import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js'
 import { findMessageType } from '../trace/message-type.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { Code } from '../trace/code.js';
-import { placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/external-places.js';
 import { checkAcknowledgements } from './inbox/acknowledgement.js';
 import { consumerOf } from '../../engine/consumer.js';
 import { findDatabase, writeDatabase } from './inbox/database.js';

@@ -7,7 +7,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/external-places.js';
 import { checkThrows } from '../rules/failure-rules.js';
 import type { PlanState, SpanEdits } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';

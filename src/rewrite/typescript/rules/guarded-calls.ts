@@ -7,11 +7,12 @@ import { callsIn, enclosingFunction, findIn, isInside, isStatementList, statemen
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { findExits, targetOf } from '../trace/exits.js';
 import { isLogging, isTelemetry } from '../trace/external-calls.js';
-import { isForEach } from '../trace/flow.js';
+import { flowOf, isForEach, type Flow } from '../trace/flow.js';
 import { onlyLogs } from './deferral.js';
 import { findLookups } from '../trace/lookups.js';
 import { indexOf } from '../trace/step-index.js';
 import {
+  describe,
   isInFailurePath,
   isUnder,
   levelsOf,
@@ -157,4 +158,14 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
     (each) =>
       findIn(each, isShared) !== undefined || callsIn(each).some(mutates) || identifiersIn(each).some(isChanging),
   );
+}
+
+export function flowOfBlock({ frame, statements }: GuardedBlock): Flow {
+  return flowOf({ frame, node: statements[0] }, false);
+}
+
+export function describeBlock(block: GuardedBlock | undefined): string {
+  if (block === undefined) return '';
+  const others = block.calls.filter((each) => each !== block.subject).map(({ node }) => describe(node));
+  return ` It goes as one block with ${others.length === 0 ? 'the read that decides it' : others.join(' and ')}.`;
 }

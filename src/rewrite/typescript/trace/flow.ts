@@ -5,7 +5,7 @@ import { referencedNames } from '../../../editing/scope.js';
 import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
 import { useIn } from './passed-promises.js';
-import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
+import { ancestorsOf, isInFailurePath, levelsOf, type Frame, type Level, type Step } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 import { isTrackableListener, tracksItself } from './listeners.js';
 
@@ -160,3 +160,15 @@ const swallowersAmong = oncePerObject((nodes: readonly ts.Node[]) =>
         (catchClause && !alwaysFails(catchClause.block)) || (finallyBlock && hasExit(finallyBlock)),
     ),
 );
+
+/** True for a step in a `catch`. It responds to a failure, and so stays where it is. */
+export function isInCatch(step: Step): boolean {
+  return (
+    isInFailurePath(step) &&
+    levelsOf(step).some(
+      ({ frame, node }) =>
+        (frame.kind === 'catch' && methodOf(frame.site as ts.CallExpression) !== 'finally') ||
+        ts.findAncestor(node, (each) => (each === frame.fn ? 'quit' : ts.isCatchClause(each))),
+    )
+  );
+}

@@ -1,19 +1,20 @@
 import type { Finding, FunctionRef, ResolvedCall } from '../../../core/finding.js';
-import { isSameSpan, isWithin } from '../../../core/place.js';
+import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents, leadsTo } from './background.js';
+import { findBridgeListeners } from './bridges.js';
 import { awaitedCallback, callbackKind, fillsOwnList } from './callbacks.js';
+import { findClientPublish } from './client-publish.js';
 import { Code } from './code.js';
-import { answersCaller, isListValue, isSetUp, methodOf } from './external-calls.js';
+import { collapse } from './collapse.js';
+import { answersCaller, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
+import { findMissedEffect } from './missed-effects.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
-import { isForEach } from './flow.js';
 import { calledBy } from './origins.js';
-import { effectsOf, isOnOwnData } from './outside-effects.js';
 import { followArgument } from './passed-promises.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
@@ -298,29 +299,12 @@ export class Tracer {
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
       new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
     );
-    if (ofPackage !== null) {
-      this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
-      return true;
-    }
-    const resolved = this.code.resolved(call);
-    const callee = unwrap(call.expression);
-    if (resolved?.callee.kind !== 'external' || !resolved.effects.publish || !ts.isPropertyAccessExpression(callee))
-      return false;
-    const method = callee.name.text;
-    const bus = findBusRewriter(`${resolved.callee.module}:${resolved.callee.type ?? ''}`, method);
-    if (bus === undefined) return false;
-    const client = this.bareClient(callee.expression);
-    const isCaptured = node !== call || this.code.generatedName(unwrap(callee.expression)) === 'capture';
-    this.steps.push({ kind: 'publish', node, call, client, method, bus, isCaptured, frame });
-    return true;
-  }
-
-  /** Returns a client without the `capture` and `noteSend` that earlier rewrites have put around it. */
-  private bareClient(written: ts.Expression): ts.Expression {
-    const node = unwrap(written);
-    const isWrap = ts.isCallExpression(node) && /^(?:capture|noteSend)$/.test(this.code.generatedName(node) ?? '');
-    const inner = isWrap ? node.arguments.at(-1) : undefined;
-    return inner === undefined ? written : this.bareClient(inner);
+    const step =
+      ofPackage === null
+        ? findClientPublish(this.code, call, node, frame)
+        : { ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured };
+    if (step !== null) this.steps.push(step);
+    return step !== null;
   }
 
   private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: Frame): void {
@@ -333,30 +317,8 @@ export class Tracer {
     this.collapse(before, node, frame);
   }
 
-  /** A call that neither queries nor publishes is one step, whatever it does inside. */
   private collapse(before: number, node: ts.CallExpression, frame: Frame): void {
-    const inner = this.steps.slice(before);
-    if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return;
-    const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
-    if (roles.length === 0 || roles.includes('background')) return;
-    // A value that is returned and used at once is no promise.
-    const { kind, isStarted } = useOf(node);
-    const isPlainValue = (step: Step): boolean =>
-      step.kind !== 'await' &&
-      (step.kind !== 'external' ||
-        (!isAsync(step.frame.fn) &&
-          (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isOnOwnData(this.code, step))));
-    const isKnown = (step: Step): boolean =>
-      step.kind === 'external' && effectsOf(this.code, step).some((each) => each !== 'unknown');
-    const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));
-    if (isValue && inner.every(isPlainValue))
-      return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
-    const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
-    const role = isUpkeep
-      ? 'broker'
-      : ((['queue', 'answer', 'loader'] as const).find((each) => roles.includes(each)) ?? 'other');
-    const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
-    this.steps.splice(before, inner.length, { kind: 'external', role, node, frame, parts });
+    for (const step of collapse(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
   }
 
   private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind, argument?: ts.Expression): void {
@@ -394,7 +356,8 @@ export class Tracer {
   }
 
   /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
-  private visitListeners({ deliveries = [], span }: ResolvedCall, node: ts.CallExpression, frame: Frame): void {
+  private visitListeners(call: ResolvedCall, node: ts.CallExpression, frame: Frame): void {
+    const { deliveries = [] } = call;
     // A command bus awaits the one handler of a command, like a call.
     if (
       methodOf(node) === 'execute' &&
@@ -406,37 +369,10 @@ export class Tracer {
         node,
         frame,
       );
-    const bridged = this.findings.flatMap(({ publish }) =>
-      publish.path.flatMap((site, index) =>
-        isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
-      ),
-    );
-    if (bridged.length === 0) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
-    const [{ handler } = { handler: null }] = this.findings;
-    const published = this.code.context.analysis.result.findings
-      .filter(
-        (each) =>
-          handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
-      )
-      .map(({ publish }) => publish.destination);
-    const own = deliveries.filter(
-      ({ destination, listeners }) =>
-        published.includes(destination) ||
-        listeners.some((listener) => bridged.some((inner) => isWithin(inner, listener.span))),
-    );
-    const sagas = this.code.project.filesMentioning('@Saga(', this.code.context.service.root);
-    const isHeardBySaga = (name: string): boolean =>
-      sagas.some((file) => this.code.project.source(file)?.text.includes(name));
-    if (own.some(({ destination }) => destination === null || isHeardBySaga(destination)))
-      this.verdict.refuse(
-        'bridge',
-        `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
-      );
+    const listeners = findBridgeListeners(this.code, this.findings, { ...call, node }, this.verdict);
+    if (listeners === null) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
     const kind = listenerKind(this.code, node);
-    for (const { span: listener } of own.flatMap(({ listeners }) => listeners)) {
-      const fn = this.code.functionAt(listener);
-      if (fn !== null) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
-    }
+    for (const fn of listeners) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
   }
 
   /** The effects of a call include those of its callback. */
@@ -528,24 +464,11 @@ export class Tracer {
   private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
-    const { read, write, publish } = call.effects;
-    if ((!read && !write && !publish) || [...this.listed.values()].includes(node)) return;
-    // `Boolean(callback)` does not call its argument.
-    if (node.expression.getText() === 'Boolean') return;
-    const steps = this.steps.slice(before);
-    // The calls in a callback that was traced have had their own check.
-    if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return;
-    // A read takes part through a joined pool, and the owner is asked about the call that makes it.
-    const isAsked = this.code.isJoined && steps.some(({ kind }) => kind === 'external');
-    const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
-    const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
-    const isOwn = this.findings.some((each) =>
-      [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
-    );
-    if (isOwn || !(lacksQuery || lacksPublish)) return;
+    const missed = findMissedEffect(this.code, this.findings, { ...call, node }, this.steps.slice(before));
+    if (missed === null || [...this.listed.values()].includes(node)) return;
     this.verdict.refuse(
       'unknown-call',
-      `${describe(node)} ${lacksQuery ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
+      `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
     );
   }
 }

@@ -1,0 +1,58 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, isAsync, isInside, statementOf } from '../../../editing/ast.js';
+import { cannotFollow } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { canStopAt } from './inbox-commits.js';
+import { findLaterWrite } from './deferral.js';
+import type { GuardedBlock } from './guarded-calls.js';
+import { canCommitSoFar, followsWrite, type PlanState } from './plan-state.js';
+import { isUndoneWith } from './query-rules.js';
+import {
+  ancestorsOf,
+  isUnder,
+  sharesLoop,
+  levelsOf,
+  type ExternalStep,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { indexOf } from '../trace/step-index.js';
+
+/** Returns the handler's statement before which the scope can commit, so that a call runs in no transaction. */
+export function findBoundary(
+  state: PlanState,
+  step: ExternalStep,
+  block: GuardedBlock | undefined,
+  lookups: readonly Level[],
+): ts.Node | null {
+  const { steps, span } = state;
+  const top = levelsOf(step).at(-1) ?? step;
+  const statement = block?.frame === top.frame ? block.statements[0] : statementOf(top.node)?.statement;
+  if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
+  if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
+  const place = { frame: top.frame, node: statement };
+  // The reads that decide the call have to follow the commit too.
+  if (block === undefined && !lookups.every((each) => isUnder(each, place))) return null;
+  const { publishes, positionOf } = indexOf(steps);
+  const write = findLaterWrite(steps, step);
+  if (write === undefined) return null;
+  const publish = publishes.after(step).find((each) => !cannotFollow(step, each));
+  if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;
+  // The event must not depend on a write whose failure it survives today.
+  if (flowOf(write, true).isUnawaited) return null;
+  if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
+  // The commit sends the earlier messages, and a `catch` that is meant for the call would take their error for its own.
+  const guard = ancestorsOf(place).find(
+    (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),
+  );
+  const sent = publishes.before(step);
+  if (guard !== undefined && sent.some((each) => !isUnder(each, { frame: top.frame, node: guard }))) return null;
+  // A write that is still running, or is part of the code's own transaction, cannot be committed here.
+  const isOpen = (each: Step): boolean =>
+    isUnder(each, place) ||
+    isUndoneWith(state, each, step) ||
+    flowOf(each, true).isUnawaited ||
+    (useOf(each.node).isStarted && useOf(each.node).node.end > statement.pos && !sharesLoop(each, step));
+  return followsWrite(state, step, isOpen) ? null : statement;
+}

@@ -1,0 +1,29 @@
+/** Rules for calls that remove messages from the broker. */
+import { cannotFollow } from '../trace/branches.js';
+import { handlerQuestionId, type PlanState } from './plan-state.js';
+import { describe, sharesLoop, isPublish, type ExternalStep, type Step } from '../trace/trace.js';
+import { removalQuestion } from '../../engine/questions/calls.js';
+
+/** A removal that a publish follows has to run before the commit, or it could hit the job that the relay has added. */
+export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
+  const follows = (each: Step): boolean => isPublish(each) && !cannotFollow(step, each);
+  return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
+}
+
+/** The relay cannot keep the order of a publish and a removal, so only a removal before it or on another branch can stay. */
+export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
+  const { steps, verdict } = state;
+  const isApart = (publish: Step): boolean =>
+    steps.indexOf(publish) < steps.indexOf(step)
+      ? cannotFollow(publish, step)
+      : cannotFollow(step, publish) || (!isDeferred && !sharesLoop(step, publish));
+  if (!steps.filter(isPublish).every(isApart))
+    return verdict.refuse(
+      'publisher-does-more',
+      `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
+    );
+  verdict.decide({
+    id: handlerQuestionId(state, 'removal', step.node),
+    ...removalQuestion({ call: describe(step.node), isReplacement: isReplacement(state, step) }),
+  });
+}

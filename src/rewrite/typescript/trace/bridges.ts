@@ -1,0 +1,41 @@
+import type { Finding, ResolvedCall } from '../../../core/finding.js';
+import { isSameSpan, isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import type { FunctionNode } from '../../../editing/ast.js';
+import type { Code } from './code.js';
+import { describe } from './trace.js';
+import type { Verdict } from '../../engine/verdict.js';
+
+/** Returns the listeners of an in-process event, or null unless one of them passes it on to a broker. */
+export function findBridgeListeners(
+  code: Code,
+  findings: readonly Finding[],
+  { deliveries = [], span, node }: ResolvedCall & { readonly node: ts.Node },
+  verdict: Verdict,
+): readonly FunctionNode[] | null {
+  const bridged = findings.flatMap(({ publish }) =>
+    publish.path.flatMap((site, index) =>
+      isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
+    ),
+  );
+  if (bridged.length === 0) return null;
+  const [{ handler } = { handler: null }] = findings;
+  const published = code.context.analysis.result.findings
+    .filter(
+      (each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
+    )
+    .map(({ publish }) => publish.destination);
+  const own = deliveries.filter(
+    ({ destination, listeners }) =>
+      published.includes(destination) ||
+      listeners.some((listener) => bridged.some((inner) => isWithin(inner, listener.span))),
+  );
+  const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
+  const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
+  if (own.some(({ destination }) => destination === null || isHeardBySaga(destination)))
+    verdict.refuse(
+      'bridge',
+      `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
+    );
+  return own.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
+}

@@ -1,0 +1,32 @@
+import { ts } from '../../../core/typescript.js';
+import { unwrap } from '../../../editing/ast.js';
+import { findBusRewriter } from '../stacks/buses.js';
+import type { Code } from './code.js';
+import type { Frame, Step } from './trace.js';
+
+/** Reads a publish on a known client. `node` is the call itself, or the `captureCall` around it. */
+export function findClientPublish(
+  code: Code,
+  call: ts.CallExpression,
+  node: ts.CallExpression,
+  frame: Frame,
+): Step | null {
+  const resolved = code.resolved(call);
+  const callee = unwrap(call.expression);
+  if (resolved?.callee.kind !== 'external' || !resolved.effects.publish || !ts.isPropertyAccessExpression(callee))
+    return null;
+  const method = callee.name.text;
+  const bus = findBusRewriter(`${resolved.callee.module}:${resolved.callee.type ?? ''}`, method);
+  if (bus === undefined) return null;
+  const client = bareClient(code, callee.expression);
+  const isCaptured = node !== call || code.generatedName(unwrap(callee.expression)) === 'capture';
+  return { kind: 'publish', node, call, client, method, bus, isCaptured, frame };
+}
+
+/** Returns a client without the `capture` and `noteSend` that earlier rewrites have put around it. */
+function bareClient(code: Code, written: ts.Expression): ts.Expression {
+  const node = unwrap(written);
+  const isWrap = ts.isCallExpression(node) && /^(?:capture|noteSend)$/.test(code.generatedName(node) ?? '');
+  const inner = isWrap ? node.arguments.at(-1) : undefined;
+  return inner === undefined ? written : bareClient(code, inner);
+}

@@ -1,0 +1,32 @@
+import { ts } from '../../../core/typescript.js';
+import { isAsync } from '../../../editing/ast.js';
+import type { Code } from './code.js';
+import { isListValue } from './external-calls.js';
+import { isForEach } from './flow.js';
+import { effectsOf, isOnOwnData } from './outside-effects.js';
+import { isPublish, isQuery, type Frame, type Step } from './trace.js';
+import { useOf } from './uses.js';
+
+/** Returns the steps that stand for a call. One that neither queries nor publishes is a single step. */
+export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpression, frame: Frame): readonly Step[] {
+  if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
+  const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
+  if (roles.length === 0 || roles.includes('background')) return inner;
+  // A value that is returned and used at once is no promise.
+  const { kind, isStarted } = useOf(node);
+  const isPlainValue = (step: Step): boolean =>
+    step.kind !== 'await' &&
+    (step.kind !== 'external' ||
+      (!isAsync(step.frame.fn) &&
+        (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isOnOwnData(code, step))));
+  const isKnown = (step: Step): boolean =>
+    step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
+  const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));
+  if (isValue && inner.every(isPlainValue)) return inner.filter((step) => step.kind !== 'external');
+  const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
+  const role = isUpkeep
+    ? 'broker'
+    : ((['queue', 'answer', 'loader'] as const).find((each) => roles.includes(each)) ?? 'other');
+  const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
+  return [{ kind: 'external', role, node, frame, parts }];
+}

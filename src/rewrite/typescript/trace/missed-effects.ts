@@ -1,0 +1,33 @@
+import type { Finding, ResolvedCall } from '../../../core/finding.js';
+import { isSameSpan } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode } from '../../../editing/ast.js';
+import { callbackKind } from './callbacks.js';
+import type { Code } from './code.js';
+import { isQuery, rangeOf, type Step } from './trace.js';
+import { useOf } from './uses.js';
+
+/** Returns the kind of effect that the analysis saw in a call and its traced steps lack, or null. */
+export function findMissedEffect(
+  code: Code,
+  findings: readonly Finding[],
+  call: ResolvedCall & { readonly node: ts.CallExpression },
+  steps: readonly Step[],
+): 'query' | 'publish' | null {
+  const { node } = call;
+  const { read, write, publish } = call.effects;
+  if (!read && !write && !publish) return null;
+  // `Boolean(callback)` does not call its argument.
+  if (node.expression.getText() === 'Boolean') return null;
+  // The calls in a callback that was traced have had their own check.
+  if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return null;
+  // A read takes part through a joined pool, and the owner is asked about the call that makes it.
+  const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
+  const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
+  const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
+  const isOwn = findings.some((each) =>
+    [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
+  );
+  if (isOwn || !(lacksQuery || lacksPublish)) return null;
+  return lacksQuery ? 'query' : 'publish';
+}
