@@ -11,6 +11,7 @@ import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
 import { declareRuntimeImports } from './runtime-dependencies.js';
 import { unignoreRuntimes } from './runtime-ignores.js';
+import { findRuntimeAround } from '../workspace/shipped.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
 
@@ -41,7 +42,7 @@ export async function withExemptions(project: Project, given: readonly Change[])
   const created = checked.filter(({ file, before }) => before === null && !isOwn(file)).map(({ file }) => file);
   const folders = generatedFolders(workspace, project.config);
   const placeOf = (file: string): string => folders.find((folder) => isInFolder(file, folder)) ?? file;
-  const unformatted: string[] = [];
+  const unformatted = checked.flatMap(({ file }) => findRuntimeAround(workspace, file) ?? []);
   for (const file of created)
     if (readByPrettier.test(file) && !records.includes(file) && !(await hasPrettier(workspace, file)))
       unformatted.push(placeOf(file));

@@ -5,6 +5,7 @@ import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
+import { findRuntimeAround } from '../workspace/shipped.js';
 
 /**
  * Formats changed files with the project's own Prettier or Biome. A file that was not
@@ -18,7 +19,7 @@ export async function formatChanges(workspace: Workspace, changes: readonly Chan
 
 async function formatChange(workspace: Workspace, change: Change): Promise<Change> {
   const { file, before, after } = change;
-  if (before === null || after === null) return change;
+  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return change;
   try {
     for (const format of [await prettierFormatter(workspace, file), biomeFormatter(workspace, file)])
       if (format !== null && (await format(before)) === before) return { ...change, after: await format(after) };
@@ -28,14 +29,14 @@ async function formatChange(workspace: Workspace, change: Change): Promise<Chang
   }
 }
 
-/** Formats generated files with the project's Prettier, and marks them for its ESLint. */
+/** Formats generated files with the project's Prettier, except those of the run time, and marks them for its ESLint. */
 export async function formatNewFiles(project: Workspace, files: readonly NewFile[]): Promise<readonly NewFile[]> {
   const workspace = readingOnce(project);
   const formatted: NewFile[] = [];
   for (const { file, content: plain } of files) {
     const content = withLintHeader(workspace, file, plain);
     try {
-      const format = await prettierFormatter(workspace, file);
+      const format = findRuntimeAround(workspace, file) === null ? await prettierFormatter(workspace, file) : null;
       // Prettier does not always settle in one pass, and its check would then fail.
       formatted.push({ file, content: format === null ? content : await format(await format(content)) });
     } catch {

@@ -6,7 +6,7 @@ import { checksumOf, isChecksum } from './checksum.js';
 import { defaultConfig } from './config.js';
 import { checkConfig } from './config-check.js';
 import { isObject, toObject } from './json.js';
-import { sharesRuntime, isRuntimeFile } from './layout.js';
+import { sharesRuntime, isRuntimeFile, isSettingsFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
@@ -90,7 +90,7 @@ export function writeGenerated(
   const packed = toObject(present['files']);
   const stored = (name: string, text: string): unknown => {
     if (isChecksum(text)) return text;
-    if (isRuntimeFile(service, joinPath(service.outbox, name))) return checksumOf(text);
+    if (isRuntimeFile(service, joinPath(service.outbox, name)) && !isSettingsFile(name)) return checksumOf(text);
     return packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text);
   };
   const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);

@@ -10,10 +10,14 @@ export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
 /** The generated files that the team reads and edits, without their extension. */
 export const TEAM_FILES =
-  /^(?:routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
+  /^(?:runtime-settings|routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
 
 /** These name one service's pool, so they stay with the service even if it shares the rest of its run time. */
 const PER_SERVICE = /^(?:join-shared|pool-registry)$/;
+
+export function isSettingsFile(file: string): boolean {
+  return /(?:^|\/)runtime-settings(?:\.[jt]s)?$/.test(file);
+}
 
 /** Returns the folder of a run time that is not shared. */
 export function ownRuntime({ outbox }: Layout): string {
@@ -32,7 +36,9 @@ export function isRuntimeFile(service: Layout, file: string): boolean {
 /** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
 export function pathInLayout(service: Layout, name: string): string {
   const stem = name.replace(/\.[jt]s$/, '');
-  if (service.runtime === undefined || TEAM_FILES.test(stem)) return joinPath(service.outbox, name);
+  // Services that share a run time share its settings.
+  const isOwn = TEAM_FILES.test(stem) && !(isSettingsFile(name) && sharesRuntime(service));
+  if (service.runtime === undefined || isOwn) return joinPath(service.outbox, name);
   return joinPath(PER_SERVICE.test(stem) ? ownRuntime(service) : service.runtime, name);
 }
 

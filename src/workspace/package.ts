@@ -26,6 +26,13 @@ export function readPackageFile(file: string): string {
   return readFileSync(path.join(packageRoot(), file), 'utf8');
 }
 
+export const runtimeSources = 'packages/runtime/src';
+
+/** True if the Node run time has a file of this name, such as `relay/rows.js`, in either language. */
+export function isInLibrary(name: string): boolean {
+  return hasPackageFile(`${runtimeSources}/${name.replace(/\.js$/, '.ts')}`);
+}
+
 /** Version of outboxify. */
 export function version(): string {
   return String(toObject(parseLooseJson(readPackageFile('package.json')))['version']);

@@ -1,7 +1,9 @@
 // The record of a service says where its run time is, so that a command finds it without the monorepo's configuration too.
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from './json.js';
+import { isInLibrary } from './package.js';
 import { joinPath } from './paths.js';
+import { findIn } from './style-tools.js';
 import type { Workspace } from './workspace.js';
 
 export type RuntimePlace = Required<Pick<ServiceConfig, 'runtime'>> & Pick<ServiceConfig, 'runtimeImport'>;
@@ -25,13 +27,20 @@ export function runtimesByImport(workspace: Workspace): ReadonlyMap<string, stri
   );
 }
 
-/** Returns a test for the files in the project's Node run times. The flat layout has no such folder. */
+/** Returns a test for the files in the project's Node run times. */
 export function runtimeFileTest(workspace: Workspace): (file: string) => boolean {
   const folders = recordedOutboxes(workspace).flatMap((outbox) => {
     const place = recordedRuntime(workspace, outbox);
     return place === null ? [] : [`${place.runtime}/`, `${outbox}/runtime/`];
   });
-  return (file) => folders.some((folder) => file.startsWith(folder));
+  // In the flat layout, the library's files lie among the team's.
+  const mixed = workspace
+    .files()
+    .flatMap((file) => /^(.*\/)sql-names\.[jt]s$/.exec(file)?.[1] ?? [])
+    .filter((folder) => findIn(workspace, folder, ['runtime-settings.ts', 'runtime-settings.js']) !== null);
+  return (file) =>
+    folders.some((folder) => file.startsWith(folder)) ||
+    mixed.some((folder) => file.startsWith(folder) && isInLibrary(file.slice(folder.length)));
 }
 
 function recordedOutboxes(workspace: Workspace): readonly string[] {

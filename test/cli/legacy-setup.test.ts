@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { runInNewContext } from 'node:vm';
 import { createRequire } from 'node:module';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
@@ -8,7 +7,6 @@ import { openContext } from '../../src/cli/context.js';
 import { withDatabases } from '../../src/cli/init/database.js';
 import { checkTypes } from '../../src/editing/types-check.js';
 import { codeStyleOf } from '../../src/generate/code/code-style.js';
-import { forNode14 } from '../../src/generate/code/node-14.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
@@ -117,39 +115,6 @@ describe('an old Mongoose', () => {
     await run('migration outbox --write');
     expect(read('src/outbox/runtime/database.ts')).toContain("import type * as mongo from 'mongodb';");
   });
-});
-
-describe('the typings of Node 14', () => {
-  test.each<Files>([
-    { 'package.json': { devDependencies: { '@types/node': '^14.14.0' } } },
-    { 'package-lock.json': { dependencies: { '@types/node': { version: '14.17.1' } } } },
-    { 'package-lock.json': { packages: { 'node_modules/@types/node': { version: '14.17.1' } } } },
-    { 'yarn.lock': '"@types/node@*":\n  version "14.17.1"\n' },
-  ])('are found: %#', (files) => {
-    expect(codeStyleOf(memoryWorkspace(texts(files)), { root: '.' }).hasNode14Types).toBe(true);
-  });
-
-  test('get working substitutes for what Node 14 lacks', async () => {
-    const code = forNode14(`import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-sleep(1).then(nextTurn).then(randomUUID);`);
-    expect(code).not.toMatch(/node:|promises/);
-    const script = ts.transpile(code, { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2017 });
-    expect(await runInNewContext(script, { exports: {}, require: createRequire(import.meta.url) })).toMatch(
-      /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/,
-    );
-  });
-});
-
-test.each([
-  [{ noImplicitAny: true }, true],
-  [{ strict: true, strictNullChecks: false }, true],
-  [{ strict: true }, undefined],
-  [{}, undefined],
-])('null gets a type in generated code under %j: %s', (compilerOptions, expected) => {
-  const workspace = memoryWorkspace(texts({ 'tsconfig.json': { compilerOptions } }));
-  expect(codeStyleOf(workspace, { root: '.' }).widensNulls).toBe(expected);
 });
 
 describe('the type check', () => {

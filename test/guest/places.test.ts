@@ -5,7 +5,7 @@ import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
 import { findOldSettings } from '../../src/generate/code/compiler-settings.js';
 import { renderDeploymentFiles } from '../../src/generate/code/deployment.js';
 import { relayBuildStep, relayEntry } from '../../src/generate/code/relay-entry.js';
-import { renderTests } from '../../src/generate/code/tests.js';
+import { renderTests } from '../../src/generate/legacy/flat-tests.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { service as template } from '../templates/render.js';

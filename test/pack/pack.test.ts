@@ -34,6 +34,7 @@ describe('the packed package', () => {
 
   test('has every template, schema, page of a rule and codemod with its README', () => {
     const expected = [
+      ...filesBelow('packages'),
       ...filesBelow('templates'),
       ...filesBelow('schemas'),
       ...filesBelow('docs'),
@@ -132,7 +133,7 @@ test('a copy that was not built says so, and what to do', async () => {
 });
 
 test('nothing that ships tells npx to download outboxify or jscodeshift by name', () => {
-  const files = ['action.yml', ...['bin', 'src', 'codemods', 'templates', 'schemas'].flatMap(filesBelow)];
+  const files = ['action.yml', ...['bin', 'src', 'codemods', 'packages', 'templates', 'schemas'].flatMap(filesBelow)];
   const download = /\b(?:npx|dlx|bunx)(?! --no-install)(?: -\S+)* "?(?:outboxify|jscodeshift)/;
   // The plan recognises the old spelling in order to replace it.
   expect(files.filter((file) => download.test(readFileSync(file, 'utf8')))).toEqual(['src/plan/line-identity.ts']);

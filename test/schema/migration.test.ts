@@ -75,7 +75,9 @@ describe('the migration of the outbox', () => {
         'capture',
         'delivery-column',
         'row-batches',
+        'row-trace',
         'run',
+        'sql-names',
         'aggregate-id',
         'legacy-send',
         'note-rows',
@@ -89,7 +91,10 @@ describe('the migration of the outbox', () => {
         'driver',
         'mocks',
         'payload-cipher',
+        'current-settings',
+        'trace-context',
         'scope-metrics',
+        'runtime-settings',
       ].map((name) => `src/outbox/${name}.ts`),
     ]);
     expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([
@@ -101,9 +106,14 @@ describe('the migration of the outbox', () => {
       'src/outbox/inbox.ts',
       'src/outbox/inbox-metrics.ts',
       'src/outbox/row-batches.ts',
+      'src/outbox/row-trace.ts',
       'src/outbox/run.ts',
+      'src/outbox/sql-names.ts',
       'src/outbox/process-wide.ts',
       'src/outbox/payload-cipher.ts',
+      'src/outbox/current-settings.ts',
+      'src/outbox/trace-context.ts',
+      'src/outbox/runtime-settings.ts',
     ]);
   });
 
@@ -225,18 +235,27 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 14 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 19 } });
+  });
+
+  it('a second table of another name is known to the statements of an earlier release', () => {
+    const older = (name) => `const inbox = '"${name}"';\n${withAll['src/outbox/rows.ts']}`;
+    const { changes } = plan(
+      { ...withAll, 'src/outbox/rows.ts': older('inbox') },
+      { role: 'inbox', tables: { inbox: 'seen' } },
+    );
+    expect(changes.find(({ file }) => file === 'src/outbox/rows.ts')?.after).toBe(older('seen'));
   });
 
   it('a second table of another name is known to the statements that both share', () => {
     const { refusals, changes } = plan(withAll, { role: 'inbox', tables: { inbox: 'processed_messages' } });
-    const rows = changes.find(({ file }) => file === 'src/outbox/rows.ts');
+    const rows = changes.find(({ file }) => file === 'src/outbox/runtime-settings.ts');
     expect(refusals).toEqual([]);
-    expect(rows?.before).toBe(withAll['src/outbox/rows.ts']);
-    expect(rows?.after).toContain(`const outbox = '"outbox"';\nconst inbox = '"processed_messages"';`);
+    expect(rows?.before).toBe(withAll['src/outbox/runtime-settings.ts']);
+    expect(rows?.after).toContain(`outbox: 'outbox',\n  inbox: 'processed_messages',`);
     expect(
       plan(
-        { ...withAll, 'src/outbox/rows.ts': rows?.after ?? '' },
+        { ...withAll, 'src/outbox/runtime-settings.ts': rows?.after ?? '' },
         { role: 'inbox', tables: { inbox: 'processed_messages' } },
       ).changes.map(({ file }) => file),
     ).not.toContain('src/outbox/rows.ts');

@@ -3,15 +3,15 @@ import { ClientRMQ, RmqRecordBuilder } from '@nestjs/microservices';
 import { connect as connectManaged } from 'amqp-connection-manager';
 import amqp, { type Channel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { channelWrapperBus } from '../../templates/outbox/buses/amqp-connection-manager.js';
-import { amqpBus } from '../../templates/outbox/buses/amqplib.js';
-import { golevelupBus } from '../../templates/outbox/buses/golevelup.js';
-import { nestBus } from '../../templates/outbox/buses/nest.js';
-import { capture } from '../../templates/outbox/capture.js';
-import { AmqpPublisher } from '../../templates/outbox/relay/amqp-publisher.js';
-import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
-import { DestinationFull } from '../../templates/outbox/relay/publisher.js';
-import { withOutbox } from '../../templates/outbox/scope.js';
+import { channelWrapperBus } from '../../packages/runtime/src/buses/amqp-connection-manager.js';
+import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
+import { golevelupBus } from '../../packages/runtime/src/buses/golevelup.js';
+import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { capture } from '../../packages/runtime/src/capture.js';
+import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
+import { DestinationFull } from '../../packages/runtime/src/relay/publisher.js';
+import { withOutbox } from '../../packages/runtime/src/scope.js';
 import {
   buffers,
   captureRows,

@@ -3,11 +3,11 @@ import { PublishBatchCommand, PublishCommand, SNS } from '@aws-sdk/client-sns';
 import { DeleteMessageCommand, SendMessageBatchCommand, SendMessageCommand, SQS } from '@aws-sdk/client-sqs';
 import { SqsService } from '@ssut/nestjs-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { eventBridgeBus, snsBus, sqsBus } from '../../templates/outbox/buses/aws.js';
-import { nestSqsBus } from '../../templates/outbox/buses/nestjs-sqs.js';
-import { EventBridgePublisher } from '../../templates/outbox/relay/eventbridge-publisher.js';
-import { SnsPublisher } from '../../templates/outbox/relay/sns-publisher.js';
-import { SqsPublisher } from '../../templates/outbox/relay/sqs-publisher.js';
+import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/buses/aws.js';
+import { nestSqsBus } from '../../packages/runtime/src/buses/nestjs-sqs.js';
+import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
+import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
+import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
 import {
   captureRows,
   relayCall,

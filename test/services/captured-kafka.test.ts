@@ -1,10 +1,10 @@
 import { ClientKafka } from '@nestjs/microservices';
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { kafkaBus } from '../../templates/outbox/buses/kafkajs.js';
-import { nestBus } from '../../templates/outbox/buses/nest.js';
-import { KafkajsPublisher } from '../../templates/outbox/relay/kafkajs-publisher.js';
-import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
+import { kafkaBus } from '../../packages/runtime/src/buses/kafkajs.js';
+import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import { subscribeTo, variedMessages } from './captured-kafka.js';
 import { buffers, relayCall, sendThreeWays, values } from './captured-kit.js';
 import { service } from './service.js';

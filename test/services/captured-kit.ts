@@ -1,10 +1,10 @@
 import pg from 'pg';
 import { afterAll, expect } from 'vitest';
-import { capture, type Bus } from '../../templates/outbox/capture.js';
-import type { CapturedRoute, Delivery } from '../../templates/outbox/delivery.js';
-import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
-import { openFrame, withOutbox } from '../../templates/outbox/scope.js';
-import type { OutboxRow } from '../../templates/outbox/types.js';
+import { capture, type Bus } from '../../packages/runtime/src/capture.js';
+import type { CapturedRoute, Delivery } from '../../packages/runtime/src/delivery.js';
+import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
+import { openFrame, withOutbox } from '../../packages/runtime/src/scope.js';
+import type { OutboxRow } from '../../packages/runtime/src/types.js';
 import { countWrite } from '../templates/count-write.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase } from './service.js';

@@ -3,8 +3,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { ClientMqtt, MqttRecordBuilder } from '@nestjs/microservices';
 import aedes from 'aedes';
 import { expect, it, onTestFinished } from 'vitest';
-import { nestBus } from '../../templates/outbox/buses/nest.js';
-import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
+import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import { sendThreeWays, takeFrom, type Arrival } from './captured-kit.js';
 
 it("keeps the options of an MQTT record of Nest's client", async () => {

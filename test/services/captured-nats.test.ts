@@ -3,11 +3,11 @@ import * as natsIo from '@nats-io/transport-node';
 import { ClientNats, NatsRecordBuilder } from '@nestjs/microservices';
 import * as nats from 'nats';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { jetStreamBus, natsBus } from '../../templates/outbox/buses/nats.js';
-import { nestBus } from '../../templates/outbox/buses/nest.js';
-import { NatsIoPublisher } from '../../templates/outbox/relay/nats-io-publisher.js';
-import { NatsPublisher } from '../../templates/outbox/relay/nats-publisher.js';
-import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
+import { jetStreamBus, natsBus } from '../../packages/runtime/src/buses/nats.js';
+import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { NatsIoPublisher } from '../../packages/runtime/src/relay/nats-io-publisher.js';
+import { NatsPublisher } from '../../packages/runtime/src/relay/nats-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import {
   buffers,
   captureRows,

@@ -9,8 +9,8 @@ import {
 } from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterAll, expect, it } from 'vitest';
-import { pubSubBus } from '../../templates/outbox/buses/pubsub.js';
-import { PubsubPublisher } from '../../templates/outbox/relay/pubsub-publisher.js';
+import { pubSubBus } from '../../packages/runtime/src/buses/pubsub.js';
+import { PubsubPublisher } from '../../packages/runtime/src/relay/pubsub-publisher.js';
 import { buffers, sendThreeWays, takeFrom, values, type Arrival } from './captured-kit.js';
 
 process.env['METADATA_SERVER_DETECTION'] = 'none'; // this is no machine of Google's

@@ -4,14 +4,14 @@ import { RedisPubSub } from 'graphql-redis-subscriptions';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { bullBus } from '../../templates/outbox/buses/bull.js';
-import { bullmqBus } from '../../templates/outbox/buses/bullmq.js';
-import { graphqlRedisBus } from '../../templates/outbox/buses/graphql-subscriptions.js';
-import { redisPubSubBus, redisStreamBus } from '../../templates/outbox/buses/redis.js';
-import { BullPublisher } from '../../templates/outbox/relay/bull-publisher.js';
-import { BullmqPublisher } from '../../templates/outbox/relay/bullmq-publisher.js';
-import { IoredisPublisher } from '../../templates/outbox/relay/ioredis-publisher.js';
-import { RedisPublisher } from '../../templates/outbox/relay/redis-publisher.js';
+import { bullBus } from '../../packages/runtime/src/buses/bull.js';
+import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
+import { graphqlRedisBus } from '../../packages/runtime/src/buses/graphql-subscriptions.js';
+import { redisPubSubBus, redisStreamBus } from '../../packages/runtime/src/buses/redis.js';
+import { BullPublisher } from '../../packages/runtime/src/relay/bull-publisher.js';
+import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
+import { IoredisPublisher } from '../../packages/runtime/src/relay/ioredis-publisher.js';
+import { RedisPublisher } from '../../packages/runtime/src/relay/redis-publisher.js';
 import {
   buffers,
   captureRows,

@@ -1,7 +1,7 @@
 import { ServiceBusClient } from '@azure/service-bus';
 import { afterAll, expect, it } from 'vitest';
-import { serviceBusBus } from '../../templates/outbox/buses/service-bus.js';
-import { ServiceBusPublisher } from '../../templates/outbox/relay/service-bus-publisher.js';
+import { serviceBusBus } from '../../packages/runtime/src/buses/service-bus.js';
+import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
 import { captureRows, relayCall, sendThreeWays, values, type Arrival } from './captured-kit.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 

@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
 import { createStatements } from '../../src/sql/create.js';
-import { tableSpecs } from '../../src/sql/tables.js';
+import { defaultTables, specOf } from '../../src/sql/tables.js';
 
 export interface OutboxRow {
   readonly id: string;
@@ -17,7 +17,7 @@ export interface OutboxRow {
 /** A connection to a database with both tables as the generated migration creates them, and a table of orders. */
 export async function connectWithTables(url: string): Promise<DataSource> {
   const dataSource = await connect(url);
-  for (const spec of Object.values(tableSpecs)) {
+  for (const spec of [specOf(defaultTables, 'outbox'), specOf(defaultTables, 'inbox')]) {
     for (const statement of createStatements(spec, { schema: null, name: spec.role }))
       await dataSource.query(statement);
   }

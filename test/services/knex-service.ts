@@ -9,8 +9,8 @@ import { placeWithImports, renderOutboxFiles } from '../../src/generate/code/pla
 import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
 import { temporaryProject } from '../project.js';
 import { openKnex } from './with-knex.js';
-import type * as Rows from '../../templates/outbox/rows.js';
-import type { OutboxRow } from '../../templates/outbox/types.js';
+import type * as Rows from '../../packages/runtime/src/rows.js';
+import type { OutboxRow } from '../../packages/runtime/src/types.js';
 import { target, type Dialect } from './target.js';
 
 /** The generated CommonJS of a service on Knex, with its table. */

@@ -4,9 +4,9 @@ import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { afterAll, describe, expect, it } from 'vitest';
 import { codeStyleOf } from '../../src/generate/code/code-style.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { countDelivery } from '../../templates/outbox/inbox-metrics.opentelemetry.js';
-import { RelayMetrics as TextMetrics } from '../../templates/outbox/relay/metrics.js';
-import { RelayMetrics } from '../../templates/outbox/relay/metrics.opentelemetry.js';
+import { countDelivery } from '../../packages/runtime/src/inbox-metrics.opentelemetry.js';
+import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/relay/metrics.js';
+import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.opentelemetry.js';
 import { renderAll } from '../templates/render.js';
 
 class Reader extends MetricReader {

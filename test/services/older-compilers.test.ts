@@ -30,9 +30,9 @@ const joinedStacks = [
 ] as const;
 
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */
-function compile(ts: typeof current, style: CodeStyle): string[] {
+function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullChecks = true } = {}): string[] {
   const root = mkdtempSync(path.join(directory, 'project-'));
-  const buses = readdirSync(path.join(repository, 'templates/outbox/buses')).map((name) => `buses/${name}`);
+  const buses = readdirSync(path.join(repository, 'packages/runtime/src/buses')).map((name) => `buses/${name}`);
   const stack = { orm: 'knex', database: 'postgresql' } as const;
   const projects = {
     nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),
@@ -58,12 +58,12 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
     lib: ['lib.es2015.d.ts'],
     module: ts.ModuleKind.CommonJS,
     strict: true,
-    strictNullChecks: style.widensNulls !== true,
+    strictNullChecks,
     esModuleInterop: true,
     experimentalDecorators: true,
     types: [],
   };
-  const nodeTypes = require.resolve(`types-node-${style.hasNode14Types === true ? 14 : 16}/index.d.ts`);
+  const nodeTypes = require.resolve(`types-node-${node}/index.d.ts`);
   const host = ts.createCompilerHost(options);
   host.resolveModuleNames = (names, from) =>
     names.map((name) =>
@@ -77,7 +77,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
     );
     return [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]
       .filter(({ code }) => !usesPackage || !untypedPackageErrors.includes(code))
-      .filter(({ messageText }) => !usesPackage || style.widensNulls !== true || !isAboutUnknown(messageText))
+      .filter(({ messageText }) => !usesPackage || strictNullChecks || !isAboutUnknown(messageText))
       .map(({ start = 0, code, messageText }) => {
         const line = (source?.getLineAndCharacterOfPosition(start).line ?? 0) + 1;
         return `${path.relative(root, file)}:${line} TS${code} ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
@@ -92,20 +92,23 @@ const untypedPackageErrors = [2307, 7006, 7031, 2571, 18046];
 const isAboutUnknown = (message: string | current.DiagnosticMessageChain): boolean =>
   typeof message === 'string' && message.endsWith("does not exist on type 'unknown'.");
 
-const style: CodeStyle = { importExtension: '', quotes: 'single', hasOldNodeTypes: true };
+const style: CodeStyle = { importExtension: '', quotes: 'single' };
 
 it('generates code that compiles with noImplicitAny and without strictNullChecks', () => {
-  expect(compile(current, { ...style, widensNulls: true })).toEqual([]);
+  expect(compile(current, style, { strictNullChecks: false })).toEqual([]);
 });
 
 it.each([14, ...repetitions(16)])('generates code that TypeScript 4.1 accepts with the typings of Node %i', (node) => {
-  expect(compile(oldest, { ...style, typescript: [4, 1], hasNode14Types: node === 14 })).toEqual([]);
+  expect(compile(oldest, { ...style, typescript: [4, 1] }, { node })).toEqual([]);
 });
 
-it("generates code that today's TypeScript accepts with the typings of Node 16", () => {
-  expect(compile(current, style)).toEqual([]);
-});
-
-it("generates code for TypeScript 4.1 that today's accepts too", () => {
+it("generates code for TypeScript 4.1 and the typings of Node 16 that today's accepts too", () => {
   expect(compile(current, { ...style, typescript: [4, 1] })).toEqual([]);
+});
+
+it('has no syntax in the library that TypeScript 4.1 cannot parse', () => {
+  const files = oldest.sys.readDirectory(path.join(repository, 'packages/runtime/src'), ['.ts']);
+  const program = oldest.createProgram(files, { noResolve: true, noLib: true, types: [] });
+  expect(files.length).toBeGreaterThan(100);
+  expect(program.getSyntacticDiagnostics().map(({ file }) => file.fileName)).toEqual([]);
 });

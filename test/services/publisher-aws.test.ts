@@ -11,11 +11,11 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EventBridgePublisher } from '../../templates/outbox/relay/eventbridge-publisher.js';
-import type { Publisher } from '../../templates/outbox/relay/publisher.js';
-import { SnsPublisher } from '../../templates/outbox/relay/sns-publisher.js';
-import { SqsPublisher } from '../../templates/outbox/relay/sqs-publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
+import type { Publisher } from '../../packages/runtime/src/relay/publisher.js';
+import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
+import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, service, type OwnBroker } from './service.js';
 

@@ -1,8 +1,8 @@
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BullmqPublisher } from '../../templates/outbox/relay/bullmq-publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';

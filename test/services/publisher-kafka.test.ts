@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { Kafka, logLevel, type Admin, type ISocketFactory, type ProducerConfig } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { KafkajsPublisher } from '../../templates/outbox/relay/kafkajs-publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { kafka, testKafkaPublisher } from './kafka-publishers.js';
 import { messageOf, outcomeOf, publishWhenBack } from './publisher-kit.js';

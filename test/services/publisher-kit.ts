@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { expect, onTestFinished } from 'vitest';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import { BrokerFault, type OutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { BrokerFault, type OutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { eventually } from './relay-kit.js';
 
 /** The port of the discard protocol: nobody listens. */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ServiceBusPublisher } from '../../templates/outbox/relay/service-bus-publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 

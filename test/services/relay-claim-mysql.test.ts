@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DataSource } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
-import { outboxTable } from '../../src/sql/tables.js';
-import { claimRows, holdAtMost } from '../../templates/outbox/relay/rows.mysql.js';
-import { insertRows } from '../../templates/outbox/rows.mysql.js';
+import { defaultTables, specOf } from '../../src/sql/tables.js';
+import { claimRows, holdAtMost } from '../../packages/runtime/src/relay/rows.mysql.js';
+import { insertRows } from '../../packages/runtime/src/rows.mysql.js';
 import { isHere, target } from './target.js';
 
 describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
@@ -12,7 +12,11 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
   (dialect) => {
     it('lock just the rows that they take: a second one gets others, and a producer does not wait', async () => {
       const at = await target(dialect);
-      for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect }))
+      for (const statement of createStatements(specOf(defaultTables, 'outbox'), {
+        schema: null,
+        name: 'outbox',
+        dialect,
+      }))
         await at.run(statement);
       const row = (number: number): string =>
         `(UNHEX(LPAD(HEX(${number}), 32, '0')), 'Order', ${number}, 'order.placed', '{}', NOW(6) - INTERVAL ${10_000 - number} SECOND, NOW(6))`;
@@ -57,7 +61,11 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
 
     it('find what a service has just stored, whatever the time zone of its session', async () => {
       const at = await target(dialect);
-      for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect }))
+      for (const statement of createStatements(specOf(defaultTables, 'outbox'), {
+        schema: null,
+        name: 'outbox',
+        dialect,
+      }))
         await at.run(statement);
       const dataSource = await new DataSource({
         type: dialect,
@@ -104,7 +112,11 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
 
     it('lose their rows when they stand still for too long', async () => {
       const at = await target(dialect);
-      for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect }))
+      for (const statement of createStatements(specOf(defaultTables, 'outbox'), {
+        schema: null,
+        name: 'outbox',
+        dialect,
+      }))
         await at.run(statement);
       await at.run(
         "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, available_at) VALUES (UNHEX(REPEAT('a', 32)), 'Order', 1, 'order.placed', '{}', NOW(6))",

@@ -1,14 +1,23 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import type { DataSource } from 'typeorm';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import type { LogFields } from '../../templates/outbox/relay/log.js';
-import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
-import { readRelayOptions, type RelayOptions } from '../../templates/outbox/relay/options.js';
-import type { OutboxMessage, Publisher } from '../../templates/outbox/relay/publisher.js';
-import { Relay } from '../../templates/outbox/relay/relay.js';
-import type { Route } from '../../templates/outbox/routes.js';
-import { store } from '../../templates/outbox/store.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { lowPriority } from '../../packages/runtime/src/relay/back-pressure.js';
+import { ordering } from '../../packages/runtime/src/relay/in-order.js';
+import { leadByRow } from '../../packages/runtime/src/relay/lead-by-row.js';
+import { listen } from '../../packages/runtime/src/relay/listen.js';
+import type { LogFields } from '../../packages/runtime/src/relay/log.js';
+import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
+import { readRelayOptions, type RelayOptions } from '../../packages/runtime/src/relay/options.js';
+import type { OutboxMessage, Publisher } from '../../packages/runtime/src/relay/publisher.js';
+import { Relay } from '../../packages/runtime/src/relay/relay.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
+import { store } from '../../packages/runtime/src/store.js';
+
+/** The id that every release has derived from the name 'example-service'. */
+export const leadId = 'acac0a3c-fc65-9b93-92c4-2a643065965e';
+
+const parts = { ordering, leaders: [['on', leadByRow(leadId)]], listen, lowPriority } as const;
 
 /** Options of a relay that does not make a test wait. */
 export function quickOptions(changed: Partial<RelayOptions> = {}): RelayOptions {
@@ -43,7 +52,7 @@ export function createTestRelay(
     publishers,
     routes,
     metrics,
-    options: quickOptions(options),
+    options: quickOptions({ parts, ...options }),
     log: (level, event, fields = {}) => log.push({ level, event, ...fields }),
   });
   return { relay, metrics, log };

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { EtcdLead } from '../../templates/outbox/relay/etcd-lead.js';
-import { IoredisLead } from '../../templates/outbox/relay/ioredis-lead.js';
-import { KeptLead, type Lead } from '../../templates/outbox/relay/kept-lead.js';
-import { RedisLead } from '../../templates/outbox/relay/redis-lead.js';
+import { EtcdLead } from '../../packages/runtime/src/relay/etcd-lead.js';
+import { IoredisLead } from '../../packages/runtime/src/relay/ioredis-lead.js';
+import { KeptLead, type Lead } from '../../packages/runtime/src/relay/kept-lead.js';
+import { RedisLead } from '../../packages/runtime/src/relay/redis-lead.js';
 import { connectWithTables } from './generated-tables.js';
 import { nowhere } from './publisher-kit.js';
 import { buildRelayApp } from './relay-app.js';
@@ -21,6 +21,7 @@ const leads = [
   { client: 'node-redis', server: 'redis', create: (url: string): Lead => new RedisLead(url, key) },
   { client: 'etcd3', server: 'etcd', create: (url: string): Lead => new EtcdLead(url, key) },
 ] as const;
+const leaders = leads.map(({ server, create }) => [server, (url, times) => new KeptLead(create(url), times)] as const);
 const available = { redis: (await service('redis')).available, etcd: (await service('etcd')).available };
 const rabbitmq = await service('rabbitmq');
 const database = await freshDatabase();
@@ -102,7 +103,7 @@ describe.each(['redis', 'etcd'] as const)('relays of which one leads, by %s', (s
 
     testOneWorks(
       () => dataSource,
-      () => ({ leader: server, leaderUrl: broker.url }),
+      () => ({ leader: server, leaderUrl: broker.url, parts: { leaders } }),
     );
   });
 });

@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
 import { afterEach, expect, it } from 'vitest';
-import { leadId } from '../../templates/outbox/relay/leader.js';
-import type { RelayOptions } from '../../templates/outbox/relay/options.js';
-import { createTestRelay, eventually, fakePublisher, storeEvents, type StartedRelay } from './relay-kit.js';
+import type { RelayOptions } from '../../packages/runtime/src/relay/options.js';
+import { createTestRelay, eventually, fakePublisher, storeEvents, type StartedRelay, leadId } from './relay-kit.js';
 
 const routes = { 'order.placed': { transport: 'nest', client: 'ORDERS', pattern: 'order.placed' } } as const;
 

@@ -1,13 +1,13 @@
 import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, vi } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
-import { outboxTable } from '../../src/sql/tables.js';
+import { defaultTables, specOf } from '../../src/sql/tables.js';
 import { testOrder } from './relay-order.js';
 import { isHere, target } from './target.js';
 
 // As `outboxify relay` places them for a service on MySQL or MariaDB.
-vi.mock('../../templates/outbox/rows.js', () => import('../../templates/outbox/rows.mysql.js'));
-vi.mock('../../templates/outbox/relay/rows.js', () => import('../../templates/outbox/relay/rows.mysql.js'));
+vi.mock('../../packages/runtime/src/rows.js', () => import('../../packages/runtime/src/rows.mysql.js'));
+vi.mock('../../packages/runtime/src/relay/rows.js', () => import('../../packages/runtime/src/relay/rows.mysql.js'));
 
 describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
   'the order of an aggregate, on %s',
@@ -15,7 +15,11 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
     let dataSource: DataSource;
     beforeAll(async () => {
       const at = await target(dialect);
-      for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect }))
+      for (const statement of createStatements(specOf(defaultTables, 'outbox'), {
+        schema: null,
+        name: 'outbox',
+        dialect,
+      }))
         await at.run(statement);
       dataSource = await new DataSource({ type: dialect, url: at.url, poolSize: 20 }).initialize();
     });

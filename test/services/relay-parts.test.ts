@@ -6,10 +6,9 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createStatements, newTable } from '../../src/sql/create.js';
 import { defaultTables } from '../../src/sql/tables.js';
-import { leadId } from '../../templates/outbox/relay/leader.js';
 import { runAll } from '../guest/project.js';
 import { temporaryProject } from '../project.js';
-import { eventually } from './relay-kit.js';
+import { eventually, leadId } from './relay-kit.js';
 import { postgres, target } from './target.js';
 
 const routes = "const routes = { placed: { transport: 'custom', settings: {} } };\nmodule.exports = { routes };\n";

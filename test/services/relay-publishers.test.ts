@@ -7,16 +7,16 @@ import amqp, { type GetMessage } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import { AmqpPublisher } from '../../templates/outbox/relay/amqp-publisher.js';
-import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import {
   BrokerFault,
   DestinationFull,
   type OutboxMessage,
   type Publisher,
-} from '../../templates/outbox/relay/publisher.js';
-import type { Route } from '../../templates/outbox/routes.js';
+} from '../../packages/runtime/src/relay/publisher.js';
+import type { Route } from '../../packages/runtime/src/route-types.js';
 import { service } from './service.js';
 
 const rabbitmq = await service('rabbitmq');

@@ -9,8 +9,8 @@ import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js
 import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
 
-const relay = readFileSync('templates/outbox/relay/rows.ts', 'utf8');
-const inbox = readFileSync('templates/outbox/rows.ts', 'utf8');
+const relay = readFileSync('packages/runtime/src/relay/rows.ts', 'utf8');
+const inbox = readFileSync('packages/runtime/src/rows.ts', 'utf8');
 const options = {
   tables: defaultTables,
   statements: ownStatements(relay, inbox),
@@ -126,7 +126,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
 });
 
 describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))('the probe on %s', (dialect) => {
-  const statements = ownStatements(relay, readFileSync('templates/outbox/rows.mysql.ts', 'utf8'));
+  const statements = ownStatements(relay, readFileSync('packages/runtime/src/rows.mysql.ts', 'utf8'));
   let at: Target;
   beforeAll(async () => {
     at = await target(dialect);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -17,15 +17,16 @@ import ts from 'typescript';
 import { DataSource } from 'typeorm';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
-import { tableSpecs, type Dialect } from '../../src/sql/tables.js';
-import { onlyLeaders } from '../../src/generate/code/leaders.js';
-import type { Database as PrismaDatabase } from '../../templates/outbox/database.prisma.js';
-import type * as Inbox from '../../templates/outbox/inbox.js';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
-import type { OutboxMessage } from '../../templates/outbox/relay/publisher.js';
-import type * as RelayModule from '../../templates/outbox/relay/relay.js';
-import type * as Store from '../../templates/outbox/store.js';
+import { defaultTables, specOf, type Dialect } from '../../src/sql/tables.js';
+import { placeTemplate, placeWithImports } from '../../src/generate/code/place.js';
+import { service as ledger } from '../templates/render.js';
+import type { Database as PrismaDatabase } from '../../packages/runtime/src/database.prisma.js';
+import type * as Inbox from '../../packages/runtime/src/inbox.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
+import type { OutboxMessage } from '../../packages/runtime/src/relay/publisher.js';
+import type * as RelayModule from '../../packages/runtime/src/relay/relay.js';
+import type * as Store from '../../packages/runtime/src/store.js';
 import { repetitions } from '../repetitions.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
@@ -312,53 +313,19 @@ async function generated(orm: string, dialect: Dialect) {
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(path.join(cache, 'outboxify-store-'));
   ends.push(() => rmSync(folder, { recursive: true, force: true }));
-  const rows = { postgresql: 'rows.ts', mysql: 'rows.mysql.ts', mariadb: 'rows.mysql.ts', sqlite: 'rows.sqlite.ts' }[
-    dialect
-  ];
-  const relay = [
-    'back-pressure',
-    'batch',
-    'breaker',
-    'claimed-row',
-    'destinations',
-    'fault',
-    'fit-batch',
-    'frontier',
-    'in-order',
-    'leader',
-    'listen',
-    'log',
-    'optional-parts',
-    'lead-by-row',
-    'publisher',
-    'relay',
-    'turns',
-  ].map((name) => [`relay/${name}`, `relay/${name}.ts`] as const);
-  const files = {
-    database: orm.startsWith('typeorm') ? 'database.ts' : `database.${orm.split(' ')[0] ?? ''}.ts`,
-    rows,
-    run: 'run.ts',
-    'relay/rows': dialect === 'sqlite' ? 'relay/rows.ts' : `relay/${rows}`,
-    delivery: 'delivery.ts',
-    store: 'store.ts',
-    inbox: 'inbox.ts',
-    'inbox-metrics': 'inbox-metrics.ts',
-    'integration-event': 'integration-event.ts',
-    'payload-cipher': 'payload-cipher.ts',
-    'process-wide': 'process-wide.ts',
-    'row-batches': 'row-batches.ts',
-    'aggregate-id': 'aggregate-id.ts',
-    'legacy-send': 'legacy-send.ts',
-    'send-notes': 'send-notes.ts',
-    'note-rows': `note-${rows}`,
-    ...Object.fromEntries(relay),
-  };
+  const layer = orm.startsWith('typeorm') ? 'typeorm' : orm.split(' ')[0];
+  const target = {
+    service: { ...ledger, orm: layer, database: dialect, outbox: '.', runtime: 'runtime' },
+    tables: defaultTables,
+    style: { importExtension: '.js', quotes: 'single' },
+  } as const;
+  const files = placeWithImports(target, ['store.ts', 'inbox.ts', 'relay/relay.ts']);
+  if (dialect === 'mysql' || dialect === 'mariadb')
+    files.push(placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }));
   mkdirSync(path.join(folder, 'relay'));
-  for (const [target, name] of Object.entries(files)) {
-    const template = readFileSync(path.join('templates/outbox', name), 'utf8');
-    const text = target === 'relay/leader' ? onlyLeaders(template, []) : template;
+  for (const { file, content: text } of files) {
     writeFileSync(
-      path.join(folder, `${target}.js`),
+      path.join(folder, file.replace(/ts$/, 'js')),
       transpile(text, { compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 } }),
     );
   }
@@ -377,7 +344,7 @@ async function generated(orm: string, dialect: Dialect) {
 async function fresh(dialect: Dialect): Promise<Target> {
   const at = await target(dialect);
   if (dialect === 'sqlite') await at.run('PRAGMA journal_mode = WAL');
-  for (const spec of Object.values(tableSpecs))
+  for (const spec of [specOf(defaultTables, 'outbox'), specOf(defaultTables, 'inbox')])
     for (const statement of createStatements(spec, { schema: null, name: spec.role, dialect })) await at.run(statement);
   return at;
 }

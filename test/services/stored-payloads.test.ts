@@ -1,16 +1,16 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
 // This is a second copy of the module, as in another bundle. The generated one has to find its cipher.
-import { setPayloadCipher, type PayloadCipher } from '../../templates/outbox/payload-cipher.js';
-import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
-import type { RelayOptions } from '../../templates/outbox/relay/options.js';
-import type { OutboxMessage } from '../../templates/outbox/relay/publisher.js';
-import type * as RelayModule from '../../templates/outbox/relay/relay.js';
-import type * as RelayRows from '../../templates/outbox/relay/rows.js';
-import type * as Database from '../../templates/outbox/database.js';
-import type * as Rows from '../../templates/outbox/rows.js';
-import type { OutboxRow } from '../../templates/outbox/types.js';
+import { setPayloadCipher, type PayloadCipher } from '../../packages/runtime/src/payload-cipher.js';
+import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
+import type { RelayOptions } from '../../packages/runtime/src/relay/options.js';
+import type { OutboxMessage } from '../../packages/runtime/src/relay/publisher.js';
+import type * as RelayModule from '../../packages/runtime/src/relay/relay.js';
+import type * as RelayRows from '../../packages/runtime/src/relay/rows.js';
+import type * as Database from '../../packages/runtime/src/database.js';
+import type * as Rows from '../../packages/runtime/src/rows.js';
+import type { OutboxRow } from '../../packages/runtime/src/types.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { open } from './knex-service.js';

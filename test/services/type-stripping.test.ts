@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { Queue } from 'bullmq';
@@ -11,6 +11,7 @@ import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
 import { query, readText } from '../release/fixture.js';
 import { freshDatabase, service } from './service.js';
+import { shippedNames } from '../templates/shipped.js';
 
 const [node, redis, database] = await Promise.all([service('stripping-node'), service('redis'), freshDatabase()]);
 const queueName = `orders-${randomUUID()}`;
@@ -107,8 +108,7 @@ it.skipIf(!node.available || !redis.available || !database.available)(
 );
 
 it.skipIf(!node.available)('Node can strip the types of every template that has no decorator', async () => {
-  const templates = readdirSync('templates/outbox', { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts'))
+  const templates = shippedNames
     .map((file) => [file, adapt(readTemplate(`outbox/${file}`), { importExtension: '.ts', quotes: 'single' })] as const)
     .filter(([, text]) => !/^\s*@\w+\(/m.test(text));
   const root = temporaryProject({ 'templates.json': JSON.stringify(templates) });

@@ -2,10 +2,10 @@ import type { DataSource as DataSource03, EntityManager as EntityManager03 } fro
 import { DataSource } from 'typeorm-1';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
-import { tableSpecs } from '../../src/sql/tables.js';
-import { isFirstDelivery } from '../../templates/outbox/inbox.js';
-import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import { store } from '../../templates/outbox/store.js';
+import { defaultTables, specOf } from '../../src/sql/tables.js';
+import { isFirstDelivery } from '../../packages/runtime/src/inbox.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { store } from '../../packages/runtime/src/store.js';
 import { createTestRelay, eventually, fakePublisher } from './relay-kit.js';
 import { freshDatabase } from './service.js';
 
@@ -19,7 +19,7 @@ describe.skipIf(!database.available)('the generated code on TypeORM 1', () => {
 
   beforeAll(async () => {
     dataSource = await new DataSource({ type: 'postgres', url: database.url }).initialize();
-    for (const spec of Object.values(tableSpecs)) {
+    for (const spec of [specOf(defaultTables, 'outbox'), specOf(defaultTables, 'inbox')]) {
       for (const statement of createStatements(spec, { schema: null, name: spec.role }))
         await dataSource.query(statement);
     }

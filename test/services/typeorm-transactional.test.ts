@@ -41,6 +41,10 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'database.ts',
       'rows.ts',
       'run.ts',
+      'current-settings.ts',
+      'sql-names.ts',
+      'row-trace.ts',
+      'trace-context.ts',
       'integration-event.ts',
       'aggregate-id.ts',
       'payload-cipher.ts',
@@ -50,7 +54,7 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'send-notes.ts',
       'note-rows.ts',
     ])
-      cpSync(path.join(root, 'templates/outbox', file), path.join(project.folder, 'src/outbox', file));
+      cpSync(path.join(root, 'packages/runtime/src', file), path.join(project.folder, 'src/outbox', file));
     execFileSync(process.execPath, [
       path.join(root, 'node_modules/typescript/bin/tsc'),
       '-p',

@@ -1,4 +1,4 @@
-import { openFrame } from '../../templates/outbox/scope.js';
+import { openFrame } from '../../packages/runtime/src/scope.js';
 
 /** Has the running scope send its messages with their ids, which in a test it does only after a write. */
 export function countWrite(): void {

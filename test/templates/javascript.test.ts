@@ -1,4 +1,3 @@
-import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
@@ -7,10 +6,9 @@ import { toCommonJs } from '../../src/generate/code/javascript/commonjs.js';
 import { stripTypes } from '../../src/generate/code/javascript/strip-types.js';
 import { outboxLanguage } from '../../src/generate/code/language.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { shippedNames } from './shipped.js';
 
-const templates = readdirSync('templates/outbox', { recursive: true, encoding: 'utf8' })
-  .map((file) => `outbox/${file.replaceAll('\\', '/')}`)
-  .filter((file) => file.endsWith('.ts'));
+const templates = shippedNames.map((file) => `outbox/${file.replaceAll('\\', '/')}`);
 
 /** Nest's decorators are not JavaScript, so a relay inside Nest is written in TypeScript only. */
 const convertible = templates.filter((file) => !/^\s*@\w+\(/m.test(readTemplate(file)));

@@ -1,4 +1,3 @@
-import { readdirSync } from 'node:fs';
 import js from '@eslint/js';
 import { Linter } from 'eslint';
 import tseslint from 'typescript-eslint';
@@ -10,10 +9,9 @@ import { relayParts } from '../../src/generate/code/relay-parts.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { repetitions } from '../repetitions.js';
 import { renderApart } from './render-apart.js';
+import { shippedNames } from './shipped.js';
 
-const templates = readdirSync('templates/outbox', { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.ts'))
-  .map((file) => ({ file, content: readTemplate(`outbox/${file}`) }));
+const templates = shippedNames.map((file) => ({ file, content: readTemplate(`outbox/${file}`) }));
 const globals = Object.fromEntries(Object.getOwnPropertyNames(globalThis).map((name) => [name, false]));
 
 it.each(['ts', 'cjs', ...repetitions('esm' as const)] as const)(

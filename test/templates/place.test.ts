@@ -11,7 +11,7 @@ import { codeStyleOf, defaultCodeStyle } from '../../src/generate/code/code-styl
 import { renderDeploymentFiles } from '../../src/generate/code/deployment.js';
 import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
 import { readRoutes } from '../../src/generate/code/routes.js';
-import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
+import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { renderAll, service } from './render.js';
 import { hasTool } from '../tool.js';
@@ -53,16 +53,15 @@ describe('placing templates', () => {
     expect(new Set(files).size).toBe(files.length);
   });
 
-  it('fills in the names of tables and schema, quoted, in every statement', () => {
+  it('names tables and schema in the settings, and in no statement', () => {
     const files = renderAll(defaultCodeStyle, ['nest'], {
       outbox: 'Sales_Outbox',
       inbox: 'sales_inbox',
       schema: 'sales',
     });
-    expect(textOf(files, 'source/outbox/rows.ts')).toContain(
-      `const outbox = '"sales"."Sales_Outbox"';\nconst inbox = '"sales"."sales_inbox"';`,
+    expect(textOf(files, 'source/outbox/runtime-settings.ts')).toContain(
+      `outbox: 'Sales_Outbox',\n  inbox: 'sales_inbox',\n  schema: 'sales',`,
     );
-    expect(textOf(files, 'source/outbox/relay/rows.ts')).toContain(`const table = '"sales"."Sales_Outbox"';`);
     expect(files.some(({ content }) => /'"(?:outbox|inbox)"'/.test(content))).toBe(false);
   });
 
@@ -84,7 +83,7 @@ describe('placing templates', () => {
     expect(textOf(files, 'source/outbox/database.ts')).toContain(
       'import type { DataSource, EntityManager } from "typeorm";',
     );
-    expect(textOf(files, 'source/outbox/rows.ts')).toContain(`const outbox = '"outbox"';`);
+    expect(textOf(files, 'source/outbox/rows.ts')).toContain(`new SqlNames('"')`);
     expect(
       files.flatMap(({ content }) => stringsOf(content)).filter((text) => text.startsWith("'") && !text.includes('"')),
     ).toEqual([]);

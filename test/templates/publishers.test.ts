@@ -13,7 +13,7 @@ import {
 } from '../../src/generate/code/publishers.js';
 import { renderAll } from './render.js';
 
-const routes = readTemplate('outbox/routes.ts');
+const routes = readTemplate('legacy/routes.ts');
 const all = readTemplate('outbox/relay/publishers.ts');
 
 describe('the publishers of a relay', () => {
@@ -50,7 +50,7 @@ describe('the publishers of a relay', () => {
 });
 
 describe('the servers by which relays agree on who leads', () => {
-  const template = readTemplate('outbox/relay/leader.ts');
+  const template = readTemplate('legacy/relay/leader.ts');
 
   it('are in the template, each with its class', () => {
     expect(leadersIn(template)).toEqual(Object.keys(leaders));

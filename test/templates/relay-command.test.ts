@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
-import { onlyRouteTypes } from '../../src/generate/code/route-types.js';
+import { onlyRouteTypes } from '../../src/generate/legacy/route-types.js';
 import { temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";
@@ -289,7 +289,7 @@ describe('outboxify relay', () => {
   });
 
   it('writes the relay and the types of its routes for a transport that is named, and adds another one later', async () => {
-    const shipped = readFileSync('templates/outbox/routes.ts', 'utf8');
+    const shipped = readFileSync('templates/legacy/routes.ts', 'utf8');
     const cwd = temporaryProject({ ...files, 'src/outbox/routes.ts': onlyRouteTypes(shipped, []) });
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(await relayJson(cwd, { transport: ['kafkajs'], write: true })).toMatchObject({
@@ -321,7 +321,7 @@ describe('outboxify relay', () => {
     const withCrlf = Object.fromEntries(
       Object.entries({
         ...files,
-        'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []),
+        'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/legacy/routes.ts', 'utf8'), []),
       }).map(([file, text]) => [file, text.replaceAll('\n', '\r\n')]),
     );
     const cwd = temporaryProject(withCrlf);
@@ -338,7 +338,7 @@ describe('outboxify relay', () => {
   it('prints what to add to publishers that the user has arranged otherwise, and writes the rest', async () => {
     const cwd = temporaryProject({
       ...files,
-      'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []),
+      'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/legacy/routes.ts', 'utf8'), []),
     });
     await relay(cwd, { transport: ['kafkajs'], write: true });
     const file = path.join(cwd, 'src/outbox/relay/publishers.ts');

@@ -39,7 +39,7 @@ describe.each([
     const own = small.filter(({ file }) => !texts.has(file));
     expect(own.flatMap(({ content }) => content.split('\n')).length).toBeLessThanOrEqual(85);
     expect(
-      small.filter(({ content }) => /function (?:takeLead|readOrder|listen|watchOutbox|isDropped)\b/.test(content)),
+      small.filter(({ content }) => /function (?:leadByRow|headsOf|listen|watchOutbox|isDropped)\b/.test(content)),
     ).toEqual([]);
   });
 });

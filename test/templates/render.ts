@@ -7,8 +7,8 @@ import type { RelayLeader } from '../../src/generate/code/leaders.js';
 import { adapt, placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../src/generate/code/place.js';
 import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
 import { publishers, type RelayTransport } from '../../src/generate/code/publishers.js';
-import { withRouteTypes } from '../../src/generate/code/route-types.js';
-import { renderTests } from '../../src/generate/code/tests.js';
+import { withRouteTypes } from '../../src/generate/legacy/route-types.js';
+import { renderTests } from '../../src/generate/legacy/flat-tests.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 export const service: ServiceConfig = {
@@ -51,7 +51,7 @@ function withRoutes(
       ? withRouteTypes(
           content,
           transports.map((name) => publishers[name].transport),
-          adapt(readTemplate('outbox/routes.ts'), style),
+          adapt(readTemplate('legacy/routes.ts'), style),
         )
       : content,
   }));

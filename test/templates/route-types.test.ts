@@ -2,12 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { applyEdits } from '../../src/core/edit.js';
 import { EditSet } from '../../src/editing/edits.js';
 import { addRoutes } from '../../src/rewrite/typescript/explicit/routes.js';
-import { renderRoutes } from '../../src/generate/code/place.js';
+import { flatRoutes } from '../../src/generate/legacy/flat-code.js';
+import { adapt } from '../../src/generate/code/place.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { readTemplate } from '../../src/generate/code/files.js';
-import { onlyRouteTypes, withRouteTypes } from '../../src/generate/code/route-types.js';
+import { onlyRouteTypes, withRouteTypes } from '../../src/generate/legacy/route-types.js';
 
-const routes = readTemplate('outbox/routes.ts');
+const routes = readTemplate('legacy/routes.ts');
 
 describe('the types of routes', () => {
   it('are those that a rewrite records, and what is asked for, with what it needs', () => {
@@ -54,7 +55,7 @@ describe('a route that a rewrite adds', () => {
     ['double', '"'],
     ['single', "'"],
   ] as const)('has the quotes of a file without imports: %s', (quotes, quote) => {
-    const text = renderRoutes({ importExtension: '', quotes }, []);
+    const text = adapt(flatRoutes([]), { importExtension: '', quotes });
     const edits = new EditSet(memoryWorkspace({ 'routes.ts': text }));
     addRoutes(edits, 'routes.ts', [{ type: 'order.placed', fields: [['transport', 'nest']] }]);
     expect(applyEdits(text, edits.all())).toContain(

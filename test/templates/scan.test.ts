@@ -22,12 +22,6 @@ it('a scan takes the generated relay for what it is: no finding, nothing unresol
   const { result } = analyse(memoryWorkspace(files), { ...defaultConfig, services: [service] });
   expect(result.findings).toEqual([]);
   expect(result.unresolved).toEqual([]);
-  expect(new Set(result.safe.map(({ reason }) => reason))).toEqual(new Set(['relay']));
-  expect(result.safe.map(({ file }) => file)).toEqual(
-    expect.arrayContaining(
-      ['amqp-channel.ts', 'nest-publisher.ts', 'nats-publisher.ts'].map((name) => `source/outbox/relay/${name}`),
-    ),
-  );
 });
 
 it.each([

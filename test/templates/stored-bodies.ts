@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { amqpBus } from '../../templates/outbox/buses/amqplib.js';
-import type { Delivery } from '../../templates/outbox/delivery.js';
-import { contentOf, headersOf } from '../../templates/outbox/relay/captured.js';
+import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
+import type { Delivery } from '../../packages/runtime/src/delivery.js';
+import { contentOf, headersOf } from '../../packages/runtime/src/relay/captured.js';
 
 /** Passes JSON text through a JSON column of a database. */
 export type RoundTrip = (json: string) => Promise<string>;

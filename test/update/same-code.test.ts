@@ -4,7 +4,7 @@ import { globSync } from 'tinyglobby';
 import { describe, expect, it } from 'vitest';
 import { isSameCode } from '../../src/editing/same-code.js';
 
-const templates = globSync('templates/outbox/**/*.ts');
+const templates = globSync('packages/runtime/src/**/*.ts');
 
 describe('code that differs in its format alone', () => {
   it.each<[string, Options]>([

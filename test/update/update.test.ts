@@ -244,7 +244,7 @@ describe('outboxify update', () => {
     expect(
       await run(runRelay, folder, { write: true, transport: ['nest'], module: 'src/parcels.module.ts#ParcelsModule' }),
     ).toMatchObject({ outcome: 'written' });
-    expect(read(folder, 'src/outbox/runtime/relay/rows.ts')).toContain('"parcel_events"');
+    expect(read(folder, 'src/outbox/runtime-settings.ts')).toContain("outbox: 'parcel_events'");
     const records = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
       file.includes('generated'),
     );
@@ -291,7 +291,7 @@ describe('outboxify update', () => {
       expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
     } else {
       expect(message).toContain(
-        "move them away, and 'src/outbox/relay' as well; run this again, then 'outboxify relay --write'",
+        "move it away, and 'src/outbox/relay' as well; run this again, then 'outboxify relay --write'",
       );
       for (const [, file = ''] of message.matchAll(/'(src[^']*)'/g)) rmSync(path.join(cwd, file), { recursive: true });
       await migrate();
@@ -300,7 +300,7 @@ describe('outboxify update', () => {
         outcome: 'written',
       });
     }
-    expect(read(cwd, store)).toContain('traceparent: currentTraceparent()');
+    expect(read(cwd, 'src/outbox/runtime-settings.ts')).toContain('traceparent: true');
     expect(read(cwd, store).includes('begin a transaction first.')).toBe(isRecorded);
     for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'relay/publisher.ts', 'relay/traced-route.ts'])
       expect(read(cwd, `src/outbox/${file}`)).toContain('traceparent');

@@ -4,7 +4,7 @@ import { findTenantSwitches } from '../../src/workspace/tenants.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 test("a library's own run time does not count as a switch between tenants", () => {
-  const session = readFileSync('templates/outbox/pool/session.ts', 'utf8');
+  const session = readFileSync('packages/runtime/src/pool/session.ts', 'utf8');
   const workspace = memoryWorkspace({
     'libs/db/outbox/runtime/pool/session.ts': session,
     'libs/db/outbox/runtime/pool/joined-scope.ts': '',

@@ -7,7 +7,6 @@ import { ownStatements } from '../../check/schema/probe/statements.js';
 import { probeRules } from '../../check/schema/rules.js';
 import type { TableRole } from '../../sql/tables.js';
 import { readCodeFile } from '../../generate/code/language.js';
-import { readPackageFile } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget, toMongodbTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
@@ -18,6 +17,7 @@ import { hasSymfonyCode } from '../../generate/symfony/application.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { hasTableCode } from '../../generate/code/table-code.js';
+import { readTemplate } from '../../generate/code/files.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
 export async function checkTables(
@@ -53,7 +53,7 @@ export async function checkTables(
     context.out.note('No probe: mend the errors first.');
     return result;
   }
-  const template = (file: string): string => readPackageFile(`templates/outbox/${file}`);
+  const template = (file: string): string => readTemplate(`outbox/${file}`);
   const isMysql = /^(?:mysql|mariadb):/.test(url);
   // The claim of a relay on MySQL is put together while it runs: there, the one for PostgreSQL is tried in its words.
   const relay = (isMysql ? null : read('relay/rows')) ?? template('relay/rows.ts');

@@ -4,18 +4,21 @@ import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { codeStyleOf } from '../../generate/code/code-style.js';
 import { findCodeFile } from '../../generate/code/language.js';
-import { isShared, renderInboxFiles, renderOutboxFiles } from '../../generate/code/place.js';
+import { renderInboxFiles, renderOutboxFiles } from '../../generate/code/place.js';
 import { findCodeObstacle } from '../../editing/symfony/kernel-needs.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
 import { renderSymfonyFiles } from '../../generate/symfony/place.js';
 import { hasCodeFor } from '../../generate/code/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
-import { joinPath } from '../../workspace/paths.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
-import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
 import { isTypeormTooOld, oldestTypeorm } from '../../generate/code/old-typeorm.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
+import { withSettings } from '../../generate/code/settings.js';
+import { isSharedByTables } from '../../generate/legacy/flat-code.js';
+import { withTableConstants } from '../../generate/legacy/inline-settings.js';
+import { hasTemplate } from '../../generate/code/files.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
@@ -58,16 +61,13 @@ export function findPhpObstacle({
   return findCodeObstacle(workspace, service);
 }
 
+const TRACED = /traceparent(?!: false)/;
+
 /** What stood there before the table had a column for the trace context knows nothing of it. */
-export function withoutTrace(
-  { workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>,
-  files: readonly Change[],
-): Reason[] {
+export function withoutTrace({ workspace, config, service }: MigrationRequest, files: readonly Change[]): Reason[] {
+  if (config.tables.traceparent !== true) return [];
   const older = files
-    .filter(
-      ({ file, after }) =>
-        after?.includes('traceparent') === true && workspace.read(file)?.includes('traceparent') === false,
-    )
+    .filter(({ file, after }) => TRACED.test(after ?? '') && !TRACED.test(workspace.read(file) ?? after ?? ''))
     .map(({ file }) => file);
   if (older.length === 0) return [];
   const recorded = readGenerated(workspace, service)?.files;
@@ -84,21 +84,21 @@ export function withoutTrace(
   ];
 }
 
-/**
- * Outbox and inbox share the file of their statements, which was written with the first of them: where the second is given a table of its
- * own name, just the constant that holds it changes.
- */
-export function withNewNames(workspace: Pick<Workspace, 'read'>, change: Change): Change {
-  const present = isShared(change.file) ? workspace.read(change.file) : null;
+/** The settings were written with the first of the two tables, and the second may get a name of its own. */
+export function withNewNames({ workspace, config: { tables }, service }: MigrationRequest, change: Change): Change {
+  const present = isCommon(service, change.file) ? workspace.read(change.file) : null;
   if (present === null || change.after === null) return change;
-  const constant = /^(const (outbox|inbox) = (['"]))(.*)(\3;?\r?)$/gm;
-  const names = new Map([...change.after.matchAll(constant)].map(([, , role, , name]) => [role, name]));
-  const after = present.replace(
-    constant,
-    (line, head: string, role: string, _quote: string, name: string, tail: string) =>
-      names.get(role) === name ? line : `${head}${names.get(role) ?? name}${tail}`,
-  );
+  const after = isSettingsFile(change.file)
+    ? withSettings(present, { outbox: tables.outbox, inbox: tables.inbox, schema: tables.schema ?? '' })
+    : withTableConstants(present, tables);
   return after === present ? change : { ...change, before: present, after };
+}
+
+/** True for a file that the set-up of the other table may have written. */
+function isCommon(service: ServiceConfig, file: string): boolean {
+  if (isRuntimeFile(service, file) || isSettingsFile(file)) return true;
+  const name = path.posix.basename(file).replace(/\.js$/, '.ts');
+  return isInFolder(file, service.outbox) && hasTemplate(`outbox/${name}`) && isSharedByTables(file);
 }
 
 /** Code that a rewrite or a person has changed since is in the way as well: it may not be what the migration needs. */
@@ -107,7 +107,7 @@ export function inTheWay({ workspace, service }: MigrationRequest, { file, befor
   if (
     present === null ||
     present.replaceAll('\r\n', '\n') === after ||
-    ((isShared(file) || isRuntimeFile(service, file)) && exportsAll(present, after ?? ''))
+    (isCommon(service, file) && exportsAll(present, after ?? ''))
   )
     return [];
   return [

@@ -21,6 +21,7 @@ import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { composesReplicaSet } from '../../workspace/compose.js';
 import { hasTableCode } from '../../generate/code/table-code.js';
+import { withSettings } from '../../generate/code/settings.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {
@@ -67,7 +68,7 @@ const needsReplicaSet: Reason = {
 const severalDatabases: Reason = {
   code: 'several-databases',
   message:
-    "The code names several databases. Outbox and inbox are in the one of the connection string: where that is not meant, name another in 'database.ts'.",
+    "The code names several databases. Outbox and inbox are in the one of the connection string: where that is not meant, name another as 'database' in the file 'runtime-settings'.",
 };
 
 /** The collection with its indexes, by migrate-mongo where the project has it, else by a function beside the code; and the code of the step. */
@@ -110,9 +111,12 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
   const inDatabase = (text: string): string =>
     database === undefined || other !== undefined
       ? text
-      : text.replaceAll('client.db()', () => `client.db(${database})`);
+      : withSettings(text, { database: database.slice(1, -1) }).replaceAll(
+          'client.db()',
+          () => `client.db(${database})`,
+        );
   const changes = [...written, ...('code' in code ? [] : code)].map(({ file, content }) =>
-    withNewNames(workspace, { file, before: null, after: inDatabase(content) }),
+    withNewNames(request, { file, before: null, after: inDatabase(content) }),
   );
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
   return {

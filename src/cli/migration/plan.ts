@@ -133,7 +133,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   const changes = [
     ...written,
     ...model.changes,
-    ...(upgrade === null ? files.map((file) => withNewNames(workspace, file)) : files),
+    ...(upgrade === null ? files.map((file) => withNewNames(request, file)) : files),
   ];
   return {
     // Beside a table that is there, the code may have come further.

@@ -24,7 +24,7 @@ import { publishers, publishersIn, settingsIn, type RelayTransport } from '../..
 import { relayBuildStep } from '../../generate/code/relay-entry.js';
 import { findParts, relayParts } from '../../generate/code/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../../generate/code/relay-units.js';
-import { routeTransports, withRouteTypes } from '../../generate/code/route-types.js';
+import { routeTransports, withRouteTypes } from '../../generate/legacy/route-types.js';
 import { renderPresentBuses } from '../../generate/code/support-files.js';
 import { relayDriver } from '../../generate/code/variants.js';
 import type { RouteEntry } from '../../generate/code/routes.js';
@@ -159,7 +159,7 @@ export async function generateRelay(
       after: withRouteTypes(
         routesText,
         transports.map((name) => publishers[name].transport),
-        adapt(readTemplate('outbox/routes.ts'), style),
+        adapt(readTemplate('legacy/routes.ts'), style),
       ),
     },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),

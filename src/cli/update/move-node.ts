@@ -18,7 +18,14 @@ import { renderRoutesFile } from '../../generate/code/place.js';
 import { sharersOf } from '../../generate/code/runtime-kind.js';
 import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeFile, nameInLayout, pathInLayout, sharesRuntime, TEAM_FILES } from '../../workspace/layout.js';
+import {
+  isRuntimeFile,
+  isSettingsFile,
+  nameInLayout,
+  pathInLayout,
+  sharesRuntime,
+  TEAM_FILES,
+} from '../../workspace/layout.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
@@ -34,7 +41,7 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
-import { withoutRouteTypes } from './move-routes.js';
+import { withoutRouteTypes } from '../../generate/legacy/move-routes.js';
 import { planUpdate, type UpdatePlan } from './plan.js';
 import { editUndoRecords } from './undo-records.js';
 
@@ -91,7 +98,7 @@ export async function planNodeMove(
     from.runtime === undefined
       ? move.used.map(({ stem }) => stem + extension)
       : removed.map((file) => nameInLayout(from, file));
-  for (const name of kept) files.set(keyOf(pathInLayout(to, name)), '');
+  for (const name of kept.filter((each) => !isSettingsFile(each))) files.set(keyOf(pathInLayout(to, name)), '');
   const emptied = withChanges(workspace, prepared);
   const pool = sharedPoolOf(workspace, from);
   if (pool !== null) assumeSharedPool(emptied, to, pool);

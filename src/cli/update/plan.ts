@@ -10,7 +10,7 @@ import { isWhitelist, readRouteFiles } from '../../generate/code/captured-routes
 import { readCodeFile } from '../../generate/code/language.js';
 import { publishers, publishersIn, relayTransports } from '../../generate/code/publishers.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
@@ -19,6 +19,8 @@ import type { CommandContext } from '../context.js';
 import { renderAgain } from './render.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
 import { sharersOf } from '../../generate/code/runtime-kind.js';
+import { withSettings } from '../../generate/code/settings.js';
+import { findInlineDatabase, withoutInlineDatabase } from '../../generate/legacy/inline-settings.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {
@@ -67,6 +69,7 @@ export async function planUpdate(
     Map<string, string>,
     { readonly file: string; readonly note: Step['note'] }[],
   ] = [[], new Map(), []];
+  const database = findInlineDatabase(workspace, service);
   const conflicts: Reason[] = [];
   const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
     other,
@@ -87,12 +90,17 @@ export async function planUpdate(
     const states = {
       file,
       base: recordedByOthers(file, before) ?? recorded.get(file) ?? null,
-      yours: before === null ? null : withLf(before),
+      yours: before === null ? null : withoutInlineDatabase(file, withLf(before)),
       theirs: rendered.get(file) ?? null,
     };
-    const { after, base, note } = isRuntimeFile(service, file)
-      ? replace(states, overwrite)
-      : await bringUp(workspace, states);
+    const { base, note, ...step } =
+      isRuntimeFile(service, file) && !isSettingsFile(file)
+        ? replace(states, overwrite)
+        : await bringUp(workspace, states);
+    const after =
+      database !== undefined && isSettingsFile(file)
+        ? withSettings(step.after ?? states.yours ?? '', { database })
+        : step.after;
     if (after !== undefined)
       changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
     if (base !== undefined) files.set(path.posix.relative(service.outbox, file), base);

@@ -16,12 +16,12 @@ import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../../gen
 import { renderRelayFiles } from '../../generate/code/relay-files.js';
 import { publishersIn } from '../../generate/code/publishers.js';
 import { withChosenUnits } from '../../generate/code/relay-units.js';
-import { routeTransports } from '../../generate/code/route-types.js';
+import { routeTransports } from '../../generate/legacy/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '../../generate/code/support-files.js';
 import { renderSymfonyAgain } from '../../generate/symfony/place.js';
-import { renderTests, testAmong } from '../../generate/code/tests.js';
+import { renderTests, testAmong } from '../../generate/legacy/flat-tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -115,7 +115,10 @@ export function olderServices(project: Project): readonly string[] {
             !isWhitelist(file) &&
             !isAsRecorded(file, base, content) &&
             // A checksum does not survive every formatter.
-            !(isRuntimeFile(service, file) && isSameCode(file, project.workspace.read(file) ?? '', content))
+            !(
+              (isRuntimeFile(service, file) || isSettingsFile(file)) &&
+              isSameCode(file, project.workspace.read(file) ?? '', content)
+            )
           );
         })
       );

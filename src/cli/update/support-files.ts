@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { hasTemplate } from '../../generate/code/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
 import { hasPackageFile } from '../../workspace/package.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -26,6 +26,7 @@ export function recordSupportFiles(
       .filter(
         ({ file, name }) =>
           isRuntimeFile(service, file) ||
+          isSettingsFile(file) ||
           hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) ||
           hasPackageFile(`packages/runtime-php/src/${name}`),
       );

@@ -2,7 +2,6 @@ import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
-import { nameInLayout } from '../../workspace/layout.js';
 import type { CodeStyle } from './code-style.js';
 import { renderWithImports } from './place.js';
 
@@ -19,7 +18,7 @@ export function renderCheck(
   if (service.database === 'sqlite' || code.every(({ file }) => path.posix.parse(file).name !== tested[role]))
     return [];
   return renderWithImports(target, ['check/main.ts', `check/${role}.ts`]).filter(({ file }) =>
-    nameInLayout(service, file).startsWith('check/'),
+    code.every((each) => each.file !== file),
   );
 }
 

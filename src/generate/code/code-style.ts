@@ -2,15 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
-import {
-  declaredVersion,
-  findTsconfig,
-  inheritedVersion,
-  installedVersion,
-  isBefore,
-  lockedVersion,
-  type Version,
-} from './compiler-settings.js';
+import { declaredVersion, inheritedVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 import { findRange } from '../../workspace/ranges.js';
@@ -27,15 +19,9 @@ export interface CodeStyle {
   readonly language?: Language;
   /** The oldest TypeScript that has to accept the code. Missing: one that accepts the templates as they are. */
   readonly typescript?: Version;
-  /** Whether `@types/node` may be older than 18. */
-  readonly hasOldNodeTypes?: boolean;
-  /** Whether it may be older than 16. */
-  readonly hasNode14Types?: boolean;
   /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
   readonly hasMongoose6?: boolean;
   readonly hasMongoose5?: boolean;
-  /** Whether the compiler has `noImplicitAny` without `strictNullChecks`. */
-  readonly widensNulls?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -69,7 +55,6 @@ export const codeStyleOf = whileUnchanged(
       ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
       ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
-      ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
     };
     if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
     // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
@@ -85,27 +70,15 @@ export const codeStyleOf = whileUnchanged(
 );
 
 /** The manifest comes first, so that the code is the same before and after an install. */
-function oldTypeScriptOf(
-  workspace: Workspace,
-  root: string,
-): Pick<CodeStyle, 'typescript' | 'hasOldNodeTypes' | 'hasNode14Types' | 'hasMongoose6'> {
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongoose6'> {
   const versionOf = (name: string): Version | null =>
     (name === 'mongoose' ? inheritedVersion : declaredVersion)(workspace, root, name) ??
     installedVersion(workspace, root, name);
   const typescript = versionOf('typescript');
-  // Many services get these typings only through another package.
-  const node = versionOf('@types/node') ?? lockedVersion(workspace, root, '@types/node');
   return {
     ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
-    ...(node !== null && isBefore(node, [18, 0]) ? { hasOldNodeTypes: true } : {}),
-    ...(node !== null && isBefore(node, [16, 0]) ? { hasNode14Types: true } : {}),
     ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongoose6: true } : {}),
   };
-}
-
-function widensNulls(workspace: Workspace, root: string): boolean {
-  const { strict, noImplicitAny = strict, strictNullChecks = strict } = findTsconfig(workspace, root)?.options ?? {};
-  return noImplicitAny === true && strictNullChecks !== true;
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */

@@ -20,20 +20,3 @@ export function hasScope(
 export function upgradeCommand({ name }: Pick<ServiceConfig, 'name'>): string {
   return `outboxify migration outbox --upgrade --service ${shellWord(name)} --write`;
 }
-
-/** Where the relay's claim selects the payload, and how it selects the delivery after it. */
-const claims: Readonly<Record<string, readonly [payload: string, delivery: string]>> = {
-  'outbox/relay/rows.ts': [' AS bytes', 'delivery::text AS "storedDelivery"'],
-  'outbox/relay/rows.mysql.ts': [
-    ' AS bytes',
-    'CAST(CAST(delivery AS CHAR CHARACTER SET utf8mb4) AS BINARY) AS storedDelivery',
-  ],
-  'outbox/relay/rows.mongodb.ts': ['bytes: payloadSize', "storedDelivery: '$delivery'"],
-};
-
-/** Returns a template for a table that has the column `delivery`. */
-export function withDeliveryClaim(text: string, template: string): string {
-  const claim = claims[template];
-  if (claim === undefined) return text;
-  return text.replaceAll(claim[0], () => claim.join(', ')).replace("SET payload = '{}'", '$&, delivery = NULL');
-}

@@ -39,10 +39,10 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
     })),
     ...renderPurgeUnits(service, purgeScript(service), packageOf(workspace, service)),
     service.runtime === undefined
-      ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) }
+      ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('legacy/README.md')) }
       : {
           file: joinPath(service.runtime, 'relay/README.md'),
-          content: withFileNames(readTemplate('runtime/relay.md'), { language }),
+          content: withFileNames(readTemplate('outbox/relay/README.md'), { language }),
         },
   ];
 }

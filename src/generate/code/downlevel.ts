@@ -15,7 +15,7 @@ const constructs: readonly Construct[] = [
   { since: [4, 2], lower: lowerAbstractConstructor },
 ];
 
-/** Templates use no syntax that is newer than this. */
+/** The team's files use no syntax that is newer than this. The run time is written for the oldest version. */
 export const templateVersion: Version = [4, 9];
 
 /** Rewrites the syntax of a template that an older TypeScript does not know. Only types change. */
@@ -34,25 +34,9 @@ export function downlevel(text: string, version: Version): string {
     }, text);
 }
 
-const laterGlobals = [
-  { name: 'performance', use: /\bperformance\.now\(/, module: 'node:perf_hooks' },
-  { name: 'URL', use: /\bnew URL\(/, module: 'node:url' },
-];
-
-/** Imports the globals that the typings of Node 16 do not declare. */
-export function importGlobals(text: string): string {
-  const lines = laterGlobals
-    .filter(({ use }) => use.test(text))
-    .map(({ name, module }) => `import { ${name} } from '${module}';\n`);
-  return lines.length === 0 ? text : `${lines.join('')}${text.startsWith('import ') ? '' : '\n'}${text}`;
-}
-
 /** Imports the types of MongoDB's driver from the driver itself. */
 export function importDriverTypes(text: string): string {
-  return text.replace(
-    /, type mongo \} from 'mongoose';/,
-    " } from 'mongoose';\nimport type * as mongo from 'mongodb';",
-  );
+  return text.replace(/, mongo \} from 'mongoose';/, " } from 'mongoose';\nimport type * as mongo from 'mongodb';");
 }
 
 function replace(node: ts.Node, text: string): readonly TextEdit[] {

@@ -1,14 +1,20 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { hasPackageFile, readPackageFile } from '../../workspace/package.js';
+import { findShipped } from '../../workspace/shipped.js';
 
-/** Text of a shipped template, relative to `templates/`. */
+/** Returns the text of a shipped file. `outbox/<name>` may lie in the run time; other paths are relative to `templates/`. */
 export function readTemplate(template: string): string {
-  return readPackageFile(`templates/${template}`).replaceAll('\r\n', '\n');
+  return readPackageFile(locate(template)).replaceAll('\r\n', '\n');
 }
 
-/** Whether a template is shipped; relative to `templates/`. */
 export function hasTemplate(template: string): boolean {
-  return hasPackageFile(`templates/${template}`);
+  return hasPackageFile(locate(template));
+}
+
+function locate(template: string): string {
+  return (
+    (template.startsWith('outbox/') ? findShipped(template.slice('outbox/'.length)) : null) ?? `templates/${template}`
+  );
 }
 
 /** Names the variable that the service itself has the address of its database from: in one environment for several, another one leads to another database. */

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { isRuntimeFile, pathInLayout } from '../../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile, pathInLayout } from '../../workspace/layout.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { hasTemplate } from './files.js';
 
@@ -9,7 +9,7 @@ type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 
 const RELATIVE_SPECIFIER = /(?<=(?:\bfrom |\bimport |\b(?:require|import)\()['"])\.{1,2}\/[^'"\n]+/g;
 
-/** Moves files that were rendered for the flat layout to their places in the service's, and corrects their imports. */
+/** Parts the team's files from the run time, and corrects the imports between the two. */
 export function inLayout(service: Placed, files: readonly NewFile[]): NewFile[] {
   if (service.runtime === undefined) return [...files];
   const rendered = new Set(files.map(({ file }) => withoutExtension(file)));
@@ -17,7 +17,10 @@ export function inLayout(service: Placed, files: readonly NewFile[]): NewFile[] 
     if (!isInFolder(file, service.outbox) || isRuntimeFile(service, file)) return file;
     const name = path.posix.relative(service.outbox, file);
     // A route may import a file that the project itself keeps in the outbox folder.
-    const isGenerated = rendered.has(withoutExtension(file)) || hasTemplate(`outbox/${withoutExtension(name)}.ts`);
+    const isGenerated =
+      rendered.has(withoutExtension(file)) ||
+      isSettingsFile(name) ||
+      hasTemplate(`outbox/${withoutExtension(name)}.ts`);
     return isGenerated ? pathInLayout(service, name) : file;
   };
   return files.map(({ file, content }) => ({

@@ -56,7 +56,7 @@ function placeLibraryFiles(
   }
   const attributes = {
     file: joinPath(library.outbox, '.gitattributes'),
-    content: readTemplate('runtime/gitattributes'),
+    content: readTemplate('outbox/gitattributes'),
   };
   return [...inLanguage(withPoolName(files, sharedPoolOf(workspace, library) ?? library.root), style), attributes];
 }

@@ -12,10 +12,12 @@ import { inLayout } from './layout.js';
 import { onlyLeaders, type RelayLeader } from './leaders.js';
 import { onlyPublishers, type RelayTransport } from './publishers.js';
 import { renderParts, type RelayPart } from './relay-parts.js';
-import { sourceOf } from './split-templates.js';
 import { relayDriver, variantOf } from './variants.js';
 import { adapt, importsOf, placeTemplate, placeWithImports } from './place.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
+
+/** The application's files, the routes, and what every outbox has from its set-up. */
+const SET_UP_FILES = /^(?:\.\.|routes|check|database|rows|types)[./]/;
 
 /** A relay runs in a Nest application with its database and clients, with its clients alone, or by itself. */
 type Frame = 'nest' | 'nest-clients' | 'standalone';
@@ -51,12 +53,9 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   const { style, appModule, parts = [] } = plan;
   const hasModule =
     relayFrame(service, appModule) === 'nest' && (service.runtime === undefined || parts.includes('module'));
-  // An outbox without the code of withOutbox has no delivery.ts yet.
-  const files = placeWithImports({ service, tables, style }, [
-    'delivery.ts',
-    'payload-cipher.ts',
-    ...(service.runtime === undefined ? [] : ['route-types.ts']),
-  ]);
+  const files: NewFile[] = [];
+  // What the relay imports from the folder above, where an outbox may not have it yet.
+  const outer = new Set<string>();
   const targets = new Set(['relay/main.ts', ...(hasModule ? ['relay/relay.module.ts'] : [])]);
   // The team's own lines in publishers.ts may read a setting.
   if (service.runtime !== undefined) targets.add('relay/setting.ts');
@@ -65,9 +64,12 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   for (const target of targets) {
     const placed = placeRelayFile({ service, tables }, plan, target);
     const file = relayDriver(service) === null ? placed : withOwnDatabase(placed);
-    for (const name of importsOf(target, file.content)) if (name.startsWith('relay/')) targets.add(name);
+    for (const name of importsOf(target, file.content))
+      if (name.startsWith('relay/')) targets.add(name);
+      else if (!SET_UP_FILES.test(name)) outer.add(name);
     files.push(target === 'relay/main.ts' && appModule !== null ? withAppModule(file, appModule, style) : file);
   }
+  files.push(...placeWithImports({ service, tables, style }, [...outer]));
   files.sort((a, b) => (a.file < b.file ? -1 : 1));
   return inLayout(service, inLanguage(files, style));
 }
@@ -78,8 +80,11 @@ function placeRelayFile(
   target: string,
 ): NewFile {
   const { style, leaders = [], parts = [], hasDelivery = false, routeFiles = [] } = plan;
-  const template = templateOf(service, relayFrame(service, plan.appModule), target);
-  const { file, content } = placeTemplate({ service, tables, style, hasDelivery }, { template, target });
+  const template =
+    target === 'relay/table-shape.ts' && !hasDelivery
+      ? `legacy/${target}`
+      : templateOf(service, relayFrame(service, plan.appModule), target);
+  const { file, content } = placeTemplate({ service, tables, style }, { template, target });
   switch (target) {
     case 'relay/publishers.ts':
       return { file, content: withBrokerVariables(onlyPublishers(content, plan.transports), plan.variables ?? {}) };
@@ -101,7 +106,7 @@ function placeRelayFile(
 }
 
 function templateOf(service: ServiceConfig, frame: Frame, target: string): string {
-  const name = variantOf(path.posix.basename(sourceOf(target)), {
+  const name = variantOf(target === 'relay/check-database.ts' ? 'open-database.ts' : path.posix.basename(target), {
     ...service,
     orm: relayDriver(service) ?? service.orm,
   });

@@ -7,9 +7,9 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate } from './files.js';
 import { withPoolName } from './join.js';
-import { findCodeFile } from './language.js';
+import { extensionOf, findCodeFile } from './language.js';
 import { renderWithImports } from './place.js';
-import { isRuntimeFile, nameInLayout } from '../../workspace/layout.js';
+import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
 import { withoutExtension } from './layout.js';
 import { exportedStems } from './entry.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
@@ -22,8 +22,9 @@ export function renderSupportFiles(
   ...templates: readonly string[]
 ): NewFile[] {
   const style = codeStyleOf(workspace, service);
-  const files = renderWithImports({ service, tables, style }, templates);
-  return files.filter(({ file }) => workspace.read(file) === null);
+  const has = (name: string): boolean =>
+    workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
+  return renderWithImports({ service, tables, style, has }, templates);
 }
 
 /** Returns the files in `buses/` that rewrites have added to a service, and what they import, as they are written today. */

@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
 import type { Database } from '../database.js';
-import type { FindProvider } from './publishers.js';
+import type { FindProvider } from './find-provider.js';
 
 /** The application's own connection. Throws when it has none. */
 export function findDatabase(find: FindProvider): Database {

@@ -10,6 +10,7 @@ import { KafkajsPublisher } from './kafkajs-publisher.js';
 import { NatsIoPublisher } from './nats-io-publisher.js';
 import { NatsPublisher } from './nats-publisher.js';
 import { NestPublisher } from './nest-publisher.js';
+import type { FindProvider } from './find-provider.js';
 import type { Publisher } from './publisher.js';
 import { PubsubPublisher } from './pubsub-publisher.js';
 import { RedisPublisher } from './redis-publisher.js';
@@ -17,9 +18,6 @@ import { ServiceBusPublisher } from './service-bus-publisher.js';
 import { setting } from './setting.js';
 import { SnsPublisher } from './sns-publisher.js';
 import { SqsPublisher } from './sqs-publisher.js';
-
-/** Resolves an injection token of the application; throws when there is no such provider. */
-export type FindProvider = (token: string | symbol | (abstract new (...args: never[]) => unknown)) => unknown;
 
 /** The publishers of this service, by transport. The first one that knows a route serves it. */
 export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [

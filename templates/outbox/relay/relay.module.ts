@@ -10,6 +10,7 @@ import { createRelay, type CreatedRelay } from './create-relay.js';
 import { jsonLog } from './log.js';
 import { RelayMetrics } from './metrics.js';
 import { readRelayOptions, type RelayOptions } from './options.js';
+import { parts } from './parts.js';
 import { BrokerFault, reasonOf, within } from './publisher.js';
 
 /** Runs the relay as long as the service runs. */
@@ -25,7 +26,7 @@ export class RelayRunner implements OnApplicationBootstrap, BeforeApplicationShu
 
   onApplicationBootstrap(): void {
     if (process.env['OUTBOX_RELAY'] === 'off') return;
-    this.options = readRelayOptions();
+    this.options = readRelayOptions(process.env, parts);
     this.created = createRelay(
       (token) => this.moduleRef.get<unknown>(token, { strict: false }),
       this.options,

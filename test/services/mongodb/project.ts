@@ -11,7 +11,7 @@ import { defaultConfig } from '../../../src/workspace/config.js';
 import { codeStyleOf } from '../../../src/generate/code/code-style.js';
 import { readTemplate } from '../../../src/generate/code/files.js';
 import { renderRelayFiles } from '../../../src/generate/code/relay-files.js';
-import { withRouteTypes } from '../../../src/generate/code/route-types.js';
+import { withRouteTypes } from '../../../src/generate/legacy/route-types.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { flatLayout } from '../../project.js';
 import { linkPackages } from '../../tools/link.js';
@@ -103,7 +103,7 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
   files['src/outbox/routes.ts'] = withRouteTypes(
     files['src/outbox/routes.ts'] ?? '',
     ['http'],
-    readTemplate('outbox/routes.ts'),
+    readTemplate('legacy/routes.ts'),
   );
   const cache = path.resolve('node_modules/.cache');
   mkdirSync(cache, { recursive: true });

@@ -13,7 +13,7 @@ export function ownStatements(relay: string, rows: string): OwnStatements {
   return { claim: statementOf(relay, 'claim', 'relay/rows.ts'), receive: statementOf(rows, 'deliver', 'rows.ts') };
 }
 
-const tableInText = /\$\{(?:table|outbox|inbox)\}/;
+const tableInText = /\$\{(?:names\.)?(?:table|outbox|inbox)\}/;
 
 /** What is there on a condition only is left out. */
 function statementOf(source: string, constant: string, file: string): (table: string) => string {
@@ -24,7 +24,12 @@ function statementOf(source: string, constant: string, file: string): (table: st
       hint: `Keep it as a constant of that name, or write the file again with 'outboxify relay --write'.`,
     });
   }
-  return (table) => text.replace(new RegExp(tableInText, 'g'), () => table).replace(/\$\{[^}]*\}/g, '');
+  // The probe's connection takes the usual names of the columns.
+  const usual = text.replace(
+    /\$\{names\.(aggregate|message)(Type|Id)\}/g,
+    (_, first: string, last: string) => `${first}_${last.toLowerCase()}`,
+  );
+  return (table) => usual.replace(new RegExp(tableInText, 'g'), () => table).replace(/\$\{[^}]*\}/g, '');
 }
 
 /** The statement with its values in place. A literal without a type takes the one that is asked for, as a parameter does. */

@@ -18,7 +18,8 @@ export function inLanguage(files: readonly NewFile[], { language = 'ts', quotes 
     return [
       {
         file: file.replace(/\.ts$/, '.js'),
-        content: quotes === 'double' ? text.replace(/^'use strict'/, '"use strict"') : text,
+        content:
+          quotes === 'double' && !/from '|= '/.test(content) ? text.replace(/^'use strict'/, '"use strict"') : text,
       },
     ];
   });

@@ -133,7 +133,7 @@ function thisParameterOf(node: ts.Node): readonly TextEdit[] {
 }
 
 /** Turns `constructor(private readonly a: A)` into an assignment, after the call of `super`. */
-export function assignProperties(node: ts.ConstructorDeclaration): readonly TextEdit[] {
+function assignProperties(node: ts.ConstructorDeclaration): readonly TextEdit[] {
   const names = node.parameters
     .filter((each) => ts.isParameterPropertyDeclaration(each, node))
     .map(({ name }) => name.getText());

@@ -1,0 +1,50 @@
+import type { Bus } from '../capture.js';
+import { readJob } from './jobs.js';
+import type { ReadJob } from './jobs.js';
+import { assertMethod, cannotStore, clientOf, fieldsOf, listOf } from './message.js';
+import { serverOf } from './redis-server.js';
+import type { Fields } from './snapshot.js';
+
+/** `add` and `addBulk` of a Queue of BullMQ. */
+export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
+  transport: 'bullmq',
+  clientFields: ['name'],
+  read(call, newId) {
+    assertMethod('bullmqBus', call, ['add', 'addBulk']);
+    const client = clientOf('bullmqBus', call);
+    assertInRedis(client);
+    const queue = {
+      name: client['name'],
+      prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
+      server: serverOf(redisOf(client)),
+      defaults: fieldsOf(client['jobsOpts']),
+    };
+    const read = ({ name, data = {}, opts }: Fields): ReadJob => readJob(queue, { name, data, opts }, newId());
+    if (call.method === 'add') {
+      const [name, data, opts] = call.args;
+      const { message, sent, result } = read({ name, data, opts });
+      return { messages: [message], args: [sent.name, sent.data, sent.opts], result: Promise.resolve(result) };
+    }
+    const jobs = listOf(call.args[0], "the argument of 'addBulk'").map(fieldsOf).map(read);
+    return {
+      messages: jobs.map(({ message }) => message),
+      args: [jobs.map(({ sent }) => sent)],
+      result: Promise.resolve(jobs.map(({ result }) => result)),
+    };
+  },
+};
+
+/** Since version 6 a queue has a backend. That of Redis is known by its fields, because bundlers rename classes. */
+function assertInRedis({ name, backend }: Fields): void {
+  const { redisPrefix, connection } = fieldsOf(backend);
+  if (backend === undefined || redisPrefix !== undefined || '_client' in fieldsOf(connection)) return;
+  throw cannotStore(
+    `the queue '${String(name)}' is not in Redis, where the relay adds all jobs. Add this job without 'capture'`,
+  );
+}
+
+/** Returns the client that the queue was given, or else the one that it has made. Version 6 keeps that in its backend. */
+function redisOf(queue: Fields): unknown {
+  const given = fieldsOf(fieldsOf(queue['opts'])['connection']);
+  return 'duplicate' in given ? given : fieldsOf(fieldsOf(queue['backend'] ?? queue)['connection'])['_client'];
+}

@@ -1,0 +1,71 @@
+import type { Bus } from '../capture.js';
+import { contentWithId, isContent, storeContent, valueWithId } from './body.js';
+import type { Content } from './body.js';
+import { keepsHeader } from './event-id.js';
+import {
+  answerCallback,
+  assertMethod,
+  cannotStore,
+  describe,
+  fieldsOf,
+  listOf,
+  logFailure,
+  toMessage,
+  toText,
+} from './message.js';
+import { snapshot } from './snapshot.js';
+import type { Fields } from './snapshot.js';
+
+/** `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
+export const rdkafkaBus: Bus = {
+  transport: 'kafka',
+  read(call, newId) {
+    assertMethod('rdkafkaBus', call, ['produce']);
+    const [topic, partition, givenValue, givenKey, timestamp] = call.args;
+    // A Producer takes (…, opaque, headers), a HighLevelProducer (…, headers?, callback).
+    const isHighLevel = typeof call.args[call.args.length - 1] === 'function';
+    const givenHeaders = isHighLevel ? call.args.slice(0, -1)[5] : call.args[6];
+    const id = newId();
+    const value = valueWithId(givenValue, id);
+    const key = snapshot(givenKey);
+    const headers = snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf);
+    const idAt = headers.findIndex((header) => 'eventId' in header);
+    if (idAt === -1) headers.push({ eventId: id });
+    else if (!keepsHeader(headers[idAt]?.['eventId'])) headers[idAt] = { eventId: id };
+    const { keySerializer, valueSerializer } = fieldsOf(call.client);
+    const message = toMessage(id, storeContent(serialize('value', { topic, value }, valueSerializer)), {
+      destination: topic,
+      key: serialize('key', { topic, value: key }, keySerializer),
+      headers: toRecord(headers),
+      options: {
+        partition: typeof partition === 'number' && partition >= 0 ? partition : undefined,
+        timestamp: timestamp ? toText(timestamp) : undefined,
+      },
+    });
+    answerCallback(call.args);
+    const rest = isHighLevel ? [headers, logFailure] : [call.args[5], headers];
+    return { messages: [message], args: [topic, partition, value, key, timestamp, ...rest], result: true };
+  },
+};
+
+/** Only a HighLevelProducer has serializers. */
+function serialize(what: string, { topic, value }: Fields, serializer: unknown): Content | null {
+  const { apply, needsTopic, async: takesCallback } = fieldsOf(serializer);
+  if (takesCallback === true)
+    throw cannotStore(`the producer's ${what} serializer is asynchronous; serialize the ${what} before the call`);
+  const content: unknown =
+    typeof apply === 'function'
+      ? Reflect.apply(apply, serializer, needsTopic === true ? [topic, value] : [value])
+      : value;
+  if (content === null || (content === undefined && what === 'key')) return null;
+  if (!isContent(content)) throw cannotStore(`its ${what} is ${describe(content)}, not a Buffer, a string or null`);
+  return contentWithId(content, null);
+}
+
+/** The client sends the first field of each object. A name can occur several times. */
+function toRecord(headers: readonly Fields[]): Fields {
+  const values = new Map<string, unknown[]>();
+  for (const [name, value] of headers.flatMap((header) => Object.entries(header).slice(0, 1)))
+    values.set(name, [...(values.get(name) ?? []), value]);
+  return Object.fromEntries(Array.from(values, ([name, all]) => [name, all.length === 1 ? all[0] : all]));
+}

@@ -1,0 +1,62 @@
+import type { Bus } from '../capture.js';
+import { contentWithId, storeContent, toJson, valueWithId } from './body.js';
+import {
+  answerCallback,
+  assertMethod,
+  cannotStore,
+  clientOf,
+  describe,
+  fieldsOf,
+  headersWithId,
+  toMessage,
+} from './message.js';
+import { isObject } from './snapshot.js';
+import type { Fields } from './snapshot.js';
+
+const maxAttributes = 100;
+
+/** `publishMessage`, `publish` and `publishJSON` of a Topic of Google Cloud Pub/Sub. */
+export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
+  transport: 'pubsub',
+  clientFields: ['name'],
+  read(call, newId) {
+    assertMethod('pubSubBus', call, ['publishMessage', 'publish', 'publishJSON']);
+    const destination = topicOf(clientOf('pubSubBus', call));
+    const [first, second] = call.args;
+    const bodyField = call.method === 'publish' ? 'data' : 'json';
+    const given = call.method === 'publishMessage' ? fieldsOf(first) : { [bodyField]: first, attributes: second };
+    const id = newId();
+    const { body, content } = readBody(given, id);
+    const own = fieldsOf(given['attributes']);
+    const attributes =
+      'eventId' in own || Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
+    const message = toMessage(id, storeContent(content), {
+      destination,
+      key: given['orderingKey'] || undefined,
+      headers: attributes,
+    });
+    answerCallback(call.args, id);
+    const args = call.method === 'publishMessage' ? [{ ...given, ...body, attributes }] : [body[bodyField], attributes];
+    return { messages: [message], args, result: Promise.resolve(id) };
+  },
+};
+
+function readBody({ json, data }: Fields, id: string): { body: Fields; content: Buffer | null } {
+  if (isObject(json)) {
+    const copy = valueWithId(json, id);
+    return { body: { json: copy }, content: Buffer.from(toJson(copy) ?? '') };
+  }
+  if (json !== undefined && json !== null && !data) throw cannotStore(`its 'json' is ${describe(json)}, not an object`);
+  if (!data) return { body: {}, content: null };
+  if (!(data instanceof Uint8Array)) throw cannotStore(`its 'data' is ${describe(data)}, not a Buffer`);
+  const content = contentWithId(data, id);
+  return { body: { data: content }, content };
+}
+
+/** Returns the short name of a topic in the client's own project, and the full name of any other. */
+function topicOf({ name, pubsub }: Fields): unknown {
+  const [, project, topic] = /^projects\/([^/]+)\/topics\/(.+)$/.exec(String(name)) ?? [];
+  return project === '{{projectId}}' || (project !== undefined && project === fieldsOf(pubsub)['projectId'])
+    ? topic
+    : name;
+}

@@ -1,0 +1,315 @@
+import { types } from 'util';
+import { toAggregateId } from './aggregate-id.js';
+import { allows } from './delivery.js';
+import type { CapturedRoute, Delivery } from './delivery.js';
+import { integrationEvent, isUuid } from './integration-event.js';
+import { expectCall, reportsResult, watchResult, watchSend } from './legacy-send.js';
+import type { OnSent } from './legacy-send.js';
+import { findMock, isTestRun, lacksSettings } from './mocks.js';
+import { reportUnstored } from './scope-reports.js';
+import { commitSoFar, frames, nameOf, runtime, track } from './scope.js';
+import type { Frame, SendMode } from './scope.js';
+import type { OutboxRow } from './types.js';
+
+/** A call of a broker's client. */
+export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]> {
+  /** Needed where the client knows the destination, as a queue of Bull does. */
+  readonly client?: unknown;
+  readonly method: string;
+  readonly args: Args;
+  /** For `captureCall`: its callback makes this call through `noteSend(client)`. */
+  readonly notesSend?: boolean;
+}
+
+export interface CapturedMessage {
+  readonly id: string;
+  /** JSON text. */
+  readonly payload: string;
+  readonly delivery: Delivery;
+}
+
+/** A snapshot of a call: later changes to the caller's objects do not reach it. */
+export interface CapturedCall {
+  readonly messages: readonly CapturedMessage[];
+  /** The arguments of the send after the commit, with the messages' ids in them. */
+  readonly args: readonly unknown[];
+  /** What the caller gets in place of the broker's answer. */
+  readonly result: unknown;
+}
+
+/** Reads the calls of one kind of client. */
+export interface Bus {
+  readonly transport: string;
+  /** For a bus that reads settings from the client: a real client has at least one of these fields. */
+  readonly clientFields?: readonly string[];
+  read(call: ClientCall, newId: () => string): CapturedCall;
+  /** Waits for a send whose result is not a promise. */
+  settle?(result: unknown): Promise<unknown>;
+}
+
+/**
+ * Inside `withOutbox`, stores the message of one call and sends it after the commit:
+ * `await capture(kafkaBus, producer).send(record)`. Outside a scope it returns the client.
+ * Directly in `withInbox` it only waits with the send until the commit.
+ */
+export function capture<Client>(bus: Bus, client: Client): Client {
+  const frame = frameFor(bus);
+  if (frame === null || client === null || client === undefined) return client;
+  const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
+  const get =
+    (_: object, method: string) =>
+    (...args: unknown[]) =>
+      defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
+        onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
+      );
+  return new Proxy({}, { get }) as Client;
+}
+
+/** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
+export function captureCall<Args extends unknown[] | [], Result>(
+  bus: Bus,
+  call: ClientCall<Args>,
+  send: (...args: Args) => Result,
+): Result {
+  const frame = frameFor(bus);
+  if (frame === null) return send(...call.args);
+  // The callback for a function of a package is nothing but its call, so it has that call's result.
+  const isPlain = bus.transport === 'call';
+  const given = isPlain ? { ...call, notesSend: true } : call;
+  let hasRun = false;
+  const answer = defer(frame, bus, { ...given, isBlock: true }, (sent, onSent) => {
+    hasRun = true;
+    const run = (): Result => send(...(sent as Args));
+    if (onSent === undefined) return run();
+    return isPlain ? watchResult(call.method, run(), onSent) : expectCall(sent, onSent, run);
+  });
+  const isDirect = hasRun || lacksSettings(call.client, bus.clientFields);
+  const result: unknown = isDirect ? answer : Promise.resolve();
+  return result as Result;
+}
+
+/** Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination. */
+export function sendAs<T>(send: SendMode, call: () => T, ownRoutes: readonly CapturedRoute[] = []): T {
+  const frame = frames.getStore();
+  if (frame === undefined) return call();
+  const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
+  return frames.run({ ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
+}
+
+Object.assign(runtime, { capture, captureCall });
+
+function frameFor({ transport }: Bus): Frame | null {
+  const frame = frames.getStore();
+  if (frame === undefined || frame.scope.isOpen) return frame ?? null;
+  const { scope, options } = frame;
+  if (!options.events.some((route) => route.transport === transport)) return null;
+  reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
+  if (!scope.hasCommittedEarly)
+    console.error(
+      'outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.',
+    );
+  return null;
+}
+
+type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
+
+/** `isBlock`: the send is the callback of `captureCall`, which waits for the client's result itself. */
+type Call = ClientCall & { readonly isBlock?: boolean };
+
+function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const { scope, options } = frame;
+  const mock = findMock(call.client, call.method);
+  if (options.inbox !== undefined)
+    return mock === null || usesDatabase(frame) ? postpone(frame, bus, call, send) : send(call.args);
+  if (mock !== null) return callMock(frame, bus, call, send);
+  if (lacksSettings(call.client, bus.clientFields)) return sendUnstored(frame, bus, call, send);
+  // A test without a database stores nothing, so its client gets the call without the id.
+  const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
+  try {
+    const { rows, mode, args, result } = readRows(frame, bus, call);
+    for (const row of rows) warnOfSharedId(frame, row);
+    for (const row of rows) warnOfMissingId(row);
+    scope.deferred.push({
+      rows,
+      mode,
+      frame,
+      reportsSend: call.notesSend === true && reportsResult(call.method, args),
+      run: (onSent) => settle(bus, call, send(isUnitTest() ? withOwnCallback(call.args) : args, onSent)),
+    });
+    return result;
+  } catch (error) {
+    // A unit test often leaves the destination unset.
+    if (isUnitTest() && /its destination is/.test(String(error))) return sendUnstored(frame, bus, call, send);
+    // Even if the publisher catches this, the write must not commit without its event.
+    scope.failure ??= { error };
+    throw error;
+  }
+}
+
+interface ReadRows extends Omit<CapturedCall, 'messages'> {
+  readonly rows: readonly (OutboxRow & { readonly delivery: string })[];
+  readonly mode: SendMode;
+}
+
+function readRows(frame: Frame, bus: Bus, call: ClientCall): ReadRows {
+  const routes = frame.options.events.filter(({ transport }) => transport === bus.transport);
+  const [fallback] = routes;
+  if (fallback === undefined)
+    throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
+  const { messages, args, result } = bus.read(call, newId);
+  const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+  return { rows, args, result, mode: modeOf(frame, rows[0]?.type ?? fallback.type) };
+}
+
+function settle(bus: Bus, { isBlock }: Call, result: unknown): unknown {
+  return isBlock === true || bus.settle === undefined ? result : bus.settle(result);
+}
+
+function usesDatabase({ scope: { transaction, joined } }: Frame): boolean {
+  return transaction.writes > 0 || transaction.hasBegun || joined !== null;
+}
+
+/** A mock gets the call as it is written, at both stages. Its row is stored too, if the call names a destination. */
+function callMock(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const { deferred } = frame.scope;
+  // A spy may reach a real subscriber, which has to find the write committed.
+  const waits = usesDatabase(frame) && findMock(call.client, call.method) === 'spy';
+  const args = withOwnCallback(call.args);
+  let read: ReadRows;
+  try {
+    read = readRows(frame, bus, waits ? call : { ...call, args });
+  } catch {
+    return sendUnstored(frame, bus, call, send);
+  }
+  deferred.push({ rows: read.rows, mode: read.mode, frame, run: (): undefined => undefined });
+  if (!waits) return sendNow(frame, call, send);
+  deferred.push({ rows: [], mode: read.mode, frame, run: () => settle(bus, call, send(args)) });
+  return read.result;
+}
+
+/** Gives the caller the client's own answer. As with a deferred send, a rejection does not undo the writes before it. */
+function sendNow(frame: Frame, call: Call, send: Send): unknown {
+  const result = send(call.args);
+  if (!usesDatabase(frame) || !types.isPromise(result)) return result;
+  return Promise.resolve(result).catch(async (error: unknown) => {
+    await commitSoFar();
+    throw error;
+  });
+}
+
+/** Sends a message whose destination cannot be read, as the code did without an outbox. With a database, that is reported. */
+function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const name = nameOf(frame.scope);
+  const report = (): void => {
+    reportUnstored(name, usesDatabase(frame) ? 'unknown-client' : 'no-write', 1);
+    if (!usesDatabase(frame) || unknownClients.has(name)) return;
+    unknownClients.add(name);
+    console.warn(
+      `outbox: '${name}' is sent without an outbox row, because its '${bus.transport}' client does not show where the message goes. Unless it is a mock, pass the library's own client to 'capture'.`,
+    );
+  };
+  frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
+  if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
+  // It may be a wrapper of a real client, whose subscriber has to find the write committed.
+  return track(frame.scope, commitSoFar()).then(() => send(call.args));
+}
+
+const unknownClients = new Set<string>();
+
+/** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
+function withOwnCallback(args: readonly unknown[]): readonly unknown[] {
+  const report = (error: unknown): void => {
+    if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+  };
+  return typeof args[args.length - 1] === 'function' ? [...args.slice(0, -1), report] : args;
+}
+
+/** An older `integration-event` file leaves out the digits by which a copied id is recognised. */
+function newId(): string {
+  const { eventId } = integrationEvent({});
+  return `${eventId.slice(0, 19)}b0c5-e1${eventId.slice(26)}`;
+}
+
+const warnedTypes = new Set<string>();
+
+/** The application's own `eventId` may be data, such as a concert, so it stays even where no header can carry the event's id. */
+function warnOfSharedId(
+  { scope }: Frame,
+  { id, type, payload, delivery }: OutboxRow & { readonly delivery: string },
+): void {
+  if (warnedTypes.has(type) || payload.includes(id) || delivery.includes('"eventId"')) return;
+  const { eventId } = Object(JSON.parse(payload)) as { readonly eventId?: unknown };
+  if (!isUuid(eventId)) return;
+  if (scope.eventIds.inBodies.has(eventId.toLowerCase())) {
+    warnedTypes.add(type);
+    console.warn(
+      `outbox: '${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`,
+    );
+  }
+  scope.eventIds.inBodies.add(eventId.toLowerCase());
+}
+
+/** Only a JSON object can take the id, and not every bus has a header for it. */
+function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly delivery: string }): void {
+  if (
+    warnedTypes.has(type) ||
+    /^\s*"?\s*\{/.test(payload) ||
+    payload.includes(id) ||
+    delivery.includes(id) ||
+    delivery.includes('"eventId"')
+  )
+    return;
+  warnedTypes.add(type);
+  console.warn(
+    `outbox: '${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`,
+  );
+}
+
+/** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
+function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const callback = call.args[call.args.length - 1];
+  frame.scope.deferred.push({
+    rows: [],
+    mode: 'caught',
+    frame,
+    run: () => settle(bus, call, send(withOwnCallback(call.args))),
+  });
+  try {
+    return bus.read(call, newId).result;
+  } catch {
+    // Nothing is stored, so it is for the client to refuse the call. A callback cannot wait for that: the commit may wait for it.
+    if (typeof callback === 'function') process.nextTick(callback, null);
+    return Promise.resolve();
+  }
+}
+
+/** A message that no route allows is stored all the same. The relay then marks it as failed, and it can be retried. */
+function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
+  const allowing = routes.filter((route) => allows(route, destination));
+  // A type has a suffix if its event's name has another route.
+  const named = (wanted: string | undefined): CapturedRoute | undefined =>
+    allowing.find(({ type }) => type === wanted) ??
+    allowing.find(({ type }) => type.replace(/\.[^.]*$/, '') === wanted);
+  return named(name) ?? named(destination) ?? allowing[0];
+}
+
+function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMode {
+  return typeof send === 'string' ? send : (send[type] ?? 'awaited');
+}
+
+function toRow(
+  { type }: CapturedRoute,
+  { id, payload, delivery }: CapturedMessage,
+): OutboxRow & { readonly delivery: string } {
+  const { key, destination } = delivery;
+  // A broker orders the messages of one key within a topic or queue, whatever their types.
+  const aggregateType = key ? toAggregateId(destination.replace(/^.*[/:]/, '') || type) : type;
+  return {
+    id,
+    aggregateType,
+    aggregateId: toAggregateId(key || id),
+    type,
+    payload,
+    delivery: JSON.stringify(delivery),
+  };
+}

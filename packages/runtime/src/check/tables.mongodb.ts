@@ -1,0 +1,32 @@
+import { collectionOf, inTransaction } from '../database.mongodb.js';
+import type { Database, Transaction } from '../database.mongodb.js';
+
+type Filter = Readonly<Record<string, string>>;
+
+function open(database: Database, table: string): Promise<ReturnType<typeof collectionOf>> {
+  return inTransaction(database, (session) => Promise.resolve(collectionOf(session, table.replace(/"/g, ''))));
+}
+
+/** The first write creates a collection, so no check has to be skipped. */
+export const isMissing: (context: object, table: string) => Promise<boolean> = () => Promise.resolve(false);
+
+/** An index creates its collection. */
+export async function createTable(database: Database, table: string): Promise<unknown> {
+  return (await open(database, table)).createIndex({ amount: 1 });
+}
+
+export async function dropTable(database: Database, table: string): Promise<unknown> {
+  return (await open(database, table)).drop();
+}
+
+export async function insert(database: Database, table: string, session?: Transaction): Promise<unknown> {
+  return (await open(database, table)).insertOne({ amount: 1 }, session === undefined ? {} : { session });
+}
+
+export async function count({ database }: { database: Database }, table: string, filter: Filter = {}): Promise<number> {
+  return (await open(database, table)).countDocuments(filter);
+}
+
+export async function remove({ database }: { database: Database }, table: string, filter: Filter): Promise<unknown> {
+  return (await open(database, table)).deleteMany(filter);
+}

@@ -1,0 +1,24 @@
+/** What differs between projects. In a copy of the run time, this file leads to the project's `runtime-settings`. */
+export interface RuntimeSettings {
+  /** Copies of the run time that have the same name share their state within a process. */
+  readonly name: string;
+  readonly outbox: string;
+  readonly inbox: string;
+  /** The schema of both tables. If it is empty, the connection resolves their names. */
+  readonly schema: string;
+  /** For the `mongodb` driver: the database of both collections, if it is not that of the connection string. */
+  readonly database?: string;
+  /** The outbox's columns that Debezium knows by other names. */
+  readonly columns: Readonly<Record<'aggregateType' | 'aggregateId' | 'messageType', string>>;
+  /** True if the outbox has the column `traceparent`. */
+  readonly traceparent: boolean;
+}
+
+export const settings: RuntimeSettings = {
+  name: 'outbox',
+  outbox: 'outbox',
+  inbox: 'inbox',
+  schema: '',
+  columns: { aggregateType: 'aggregate_type', aggregateId: 'aggregate_id', messageType: 'message_type' },
+  traceparent: false,
+};

@@ -1,0 +1,42 @@
+import { withOutbox } from './scope.js';
+import type { ScopeOptions } from './scope.js';
+
+export interface DecoratorOptions extends Omit<ScopeOptions, 'events'> {
+  /** A function, because in an import cycle a route may not exist yet when the class is defined. */
+  readonly events: () => ScopeOptions['events'];
+}
+
+type AsyncMethod = (...args: never[]) => Promise<unknown>;
+
+/** Runs a method's body in `withOutbox`. Keep it below other decorators, so that their code stays outside the transaction. */
+export function WithOutbox(options: DecoratorOptions) {
+  return <Method extends AsyncMethod>(
+    target: object,
+    key: string | symbol,
+    descriptor: TypedPropertyDescriptor<Method>,
+  ): void => {
+    const method = descriptor.value as AsyncMethod;
+    const scoped: AsyncMethod = async function (this: unknown, ...args) {
+      return await withOutbox({ ...options, events: options.events() }, () => method.apply(this, args));
+    };
+    Object.defineProperties(scoped, { name: { value: method.name }, length: { value: method.length } });
+    copyMetadata(method, scoped);
+    descriptor.value = scoped as Method;
+    // A later decorator may put its metadata on `target[key]` instead of `descriptor.value`.
+    Object.defineProperty(target, key, descriptor);
+  };
+}
+
+/** What the package reflect-metadata adds to `Reflect`. */
+interface Metadata {
+  getOwnMetadataKeys?(target: object): unknown[];
+  getOwnMetadata(key: unknown, target: object): unknown;
+  defineMetadata(key: unknown, value: unknown, target: object): void;
+}
+
+/** Nest keeps a method's route, guards and interceptors on its function. */
+function copyMetadata(from: object, to: object): void {
+  const reflect = Reflect as unknown as Metadata;
+  for (const key of reflect.getOwnMetadataKeys?.(from) ?? [])
+    reflect.defineMetadata(key, reflect.getOwnMetadata(key, from), to);
+}

@@ -1,0 +1,72 @@
+/// <reference lib="es2020" />
+/**
+ * How `payload` holds the body: a JSON object or array as it is, text as a JSON string, or bytes as a JSON string in base64.
+ * `none` is a message without a body, such as a Kafka tombstone.
+ */
+export type Encoding = 'json' | 'text' | 'base64' | 'none';
+
+/** Stands in `headers` and `options` for a value that a JSON column would change or refuse. */
+export type Escaped =
+  | { readonly '@': 'bytes' | 'utf16' | 'date' | 'number' | 'bigint'; readonly value: string }
+  | { readonly '@': 'entries'; readonly value: readonly (readonly [unknown, unknown])[] };
+
+/** The Redis to which a client is connected. It never holds credentials. */
+export interface RedisServer {
+  /** `host:port`, or the path of a socket. Missing where Sentinel chooses the server. */
+  readonly address?: string;
+  readonly database: number;
+}
+
+/** The `delivery` column: what the publish said about one message, besides its body. */
+export interface Delivery {
+  /** Topic, exchange, queue, channel, subject or pattern. The row's route has to allow it. */
+  readonly destination: string;
+  /** What the client puts before the destination in the keys of Redis. */
+  readonly prefix?: string;
+  /** Where the service's client sent it, if the client tells. The relay sends it nowhere else. */
+  readonly server?: RedisServer;
+  /** Routing key, job name or detail type. */
+  readonly name?: string;
+  /** Partition key, ordering key or message group. */
+  readonly key?: string;
+  /** Set if the key is binary. */
+  readonly keyEncoding?: 'base64';
+  readonly headers?: Readonly<Record<string, unknown>>;
+  /** The remaining options of the client's call. */
+  readonly options?: Readonly<Record<string, unknown>>;
+  /** When a delayed message is due, in milliseconds since 1970: the delay counts from the original publish. */
+  readonly dueAt?: number;
+  /** When it was published, in milliseconds since 1970. Set if its deduplication id is the hash of its body. */
+  readonly hashedAt?: number;
+  readonly encoding: Encoding;
+  /** For a client that serializes the body itself: set if it was given a string or a Buffer, not a value to write as JSON. */
+  readonly given?: 'string' | 'buffer';
+}
+
+/** Resolves an injection token of a Nest application. */
+export type FindDependency = <T = unknown>(token: string | symbol | (NewableFunction & { readonly prototype: T })) => T;
+
+/** A message type whose rows carry their own delivery. Each has a file in `routes/`. */
+export interface CapturedRoute {
+  readonly type: string;
+  readonly transport: string;
+  /** Where a row of this type may go. `*` stands for any text. */
+  readonly destinations: readonly string[];
+  /** Names a publisher that `onConnection` marks in `relay/publishers.ts`. Without it, the transport's usual one is used. */
+  readonly connection?: string;
+  /** The injection token of Nest's ClientProxy. */
+  readonly client?: string | symbol | (NewableFunction & { readonly prototype: unknown });
+  /** Returns the object whose method the transport 'call' repeats, or a ClientProxy that has no token. */
+  readonly findClient?: (find: FindDependency) => unknown;
+  /** RabbitMQ: with `mandatory: false`, a message that no queue takes is dropped. By default it counts as a failure. */
+  readonly options?: { readonly mandatory?: boolean };
+}
+
+/** Whether a route lets its rows go to a destination. */
+export function allows({ destinations }: CapturedRoute, destination: string): boolean {
+  return destinations.some((pattern) => {
+    if (!pattern.includes('*')) return pattern === destination;
+    const parts = pattern.split('*').map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
+    return new RegExp(`^${parts.join('[^]*')}$`).test(destination);
+  });
+}

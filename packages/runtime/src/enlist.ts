@@ -1,0 +1,237 @@
+import type { Transaction } from './database.js';
+import { commandOf, lastStep, recordedQueries, replay, unsupported } from './driver-types.js';
+import type { Query, Session } from './driver-types.js';
+import { driver } from './driver.js';
+import type { Savepoint, ScopeTransaction } from './scope-transaction.js';
+import { discard, fail, frames, joins, openFrame, runIn, runtime, track } from './scope.js';
+import type { Deferred, Frame, Queue, Scope } from './scope.js';
+
+/**
+ * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope, and
+ * once a pool is joined, it returns its argument. Write the whole query in one expression; do not keep the result of `enlist` in a variable.
+ */
+export function enlist<T>(target: T): T {
+  const frame = openFrame();
+  if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
+  if (joins.isActive && !frame.scope.transaction.hasBegun) return target;
+  const root = Object(target) as object;
+  return driver.isRoot(root) ? (record(frame, { target: root, steps: [] }) as T) : target;
+}
+
+runtime['enlist'] = enlist;
+
+/** The transaction may not have begun yet, so the calls are recorded, and replayed on it when the ORM would run them. */
+function record(frame: Frame, query: Query): unknown {
+  const { target, steps } = query;
+  let started: Promise<unknown> | undefined;
+  const recorder = new Proxy((): undefined => undefined, {
+    get(_, name) {
+      if (typeof name !== 'string') return undefined;
+      if (name !== 'then' && name !== 'catch' && name !== 'finally')
+        return record(frame, { target, steps: [...steps, { name }] });
+      started ??= start(frame, query);
+      return started[name].bind(started);
+    },
+    apply(_, __, args: unknown[]) {
+      const last = steps[steps.length - 1];
+      const isMethod = last !== undefined && last.args === undefined;
+      const called = {
+        target,
+        steps: isMethod ? [...steps.slice(0, -1), { ...last, args }] : [...steps, { name: '', args }],
+      };
+      const replace = driver.sessionFor?.(called) ?? null;
+      if (replace === null) return driver.isEager(called) ? startCall(frame, called) : record(frame, called);
+      const owner = ownerIn(frame.scope, called);
+      return owner === null ? replay(target, called.steps) : replace(createSession(frame, owner));
+    },
+  });
+  recordedQueries.set(recorder, query);
+  return recorder;
+}
+
+/** The transaction's connection takes promises, so a callback is called from here, also when no connection is to be had. */
+function startCall(frame: Frame, query: Query): unknown {
+  const { name, args } = lastStep(query);
+  const callback = args[args.length - 1];
+  if (driver.callbackValues === undefined || typeof callback !== 'function') return start(frame, query);
+  start(frame, { target: query.target, steps: [...query.steps.slice(0, -1), { name, args: args.slice(0, -1) }] }).then(
+    (result) => process.nextTick(callback, null, ...(driver.callbackValues?.(result) ?? [])),
+    (error: unknown) => process.nextTick(callback, error),
+  );
+  return undefined;
+}
+
+async function start(origin: Frame, query: Query): Promise<unknown> {
+  if (!origin.scope.isOpen) return runOutside(query);
+  return takeTurn(origin, async (frame) => {
+    const { scope, options } = frame;
+    const kind = driver.kindOf(query);
+    const owner = ownerIn(scope, query);
+    if (owner === null || (kind === 'read' && !scope.transaction.hasBegun)) return runOutside(query);
+    const hasSavepoint = kind === 'transaction' || options.savepoints === true;
+    const result = await runInTransaction(frame, owner, hasSavepoint, (handle) => driver.execute(query, handle));
+    if (kind !== 'read') scope.transaction.writes += 1;
+    return result;
+  });
+}
+
+function runOutside(query: Query): unknown {
+  return driver.executeOutside === undefined ? replay(query.target, query.steps) : driver.executeOutside(query);
+}
+
+/** Runs a write of the generated code between the queries of the current scope. If it fails, the scope cannot commit. */
+export function inOwnTurn<T>(write: (transaction: ScopeTransaction) => Promise<T>): Promise<T> {
+  const origin = openFrame();
+  if (origin === null) return Promise.reject(new Error('The scope has ended.'));
+  return takeTurn(origin, async ({ scope }) => {
+    if (scope.failure !== null) throw scope.failure.error;
+    scope.transaction.writes += 1;
+    return write(scope.transaction).catch((error: unknown) => {
+      throw fail(scope, error);
+    });
+  });
+}
+
+/** Returns the pool of a query, or null if the query runs as it is written. */
+function ownerIn(scope: Scope, query: Query): object | null {
+  try {
+    const owner = driver.ownerOf(query);
+    if (owner === null) return null;
+    const { name, args } = lastStep(query);
+    if (/^\$?(?:query|execute|raw)/.test(name) && commandOf(args[0]) !== null)
+      throw unsupported('BEGIN, COMMIT or ROLLBACK on a pool', 'Take a connection from the pool first.');
+    if (scope.transaction.accepts(owner)) return owner;
+  } catch (error) {
+    throw fail(scope, error);
+  }
+  if (driver.kindOf(query) !== 'read')
+    console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+  return null;
+}
+
+/** Runs `work` after the level's earlier queries. Queries that start during it, such as those of a hook, form a level below. */
+function takeTurn<T>(origin: Frame, work: (frame: Frame) => Promise<T>): Promise<T> {
+  const current = frames.getStore();
+  const frame = current?.scope === origin.scope ? current : origin;
+  let { queue } = frame;
+  while (queue.successor !== undefined) queue = queue.successor;
+  const inner: Frame = { ...frame, parent: frame, queue: { last: Promise.resolve() } };
+  const running = queue.last.then(() => runIn(inner, () => work(inner))).finally(() => drain(inner.queue, queue));
+  queue.last = running.catch((): undefined => undefined);
+  return track(frame.scope, running);
+}
+
+/** Waits for the queries of a level. With a successor, it also ends the level. */
+async function drain(queue: Queue, successor?: Queue): Promise<void> {
+  for (let last: unknown; last !== queue.last;) await (last = queue.last);
+  if (successor !== undefined) queue.successor = successor;
+}
+
+async function runInTransaction<T>(
+  frame: Frame,
+  owner: object,
+  hasSavepoint: boolean,
+  work: (handle: Transaction) => T | PromiseLike<T>,
+): Promise<T> {
+  const { scope } = frame;
+  const { transaction } = scope;
+  const { handle } = await openIn(scope, owner);
+  const { writes } = transaction;
+  let savepoint: Savepoint | null = null;
+  try {
+    if (hasSavepoint) savepoint = await transaction.savepoint();
+    const result = await work(handle);
+    await drain(frame.queue);
+    await savepoint?.release();
+    return result;
+  } catch (error) {
+    await drain(frame.queue);
+    discard(frame);
+    // MySQL rolls the whole transaction back after a deadlock. Then the savepoint is gone, too.
+    const isUsable =
+      savepoint === null
+        ? driver.survives?.(error) === true
+        : await savepoint.rollBack().then(
+            () => true,
+            () => false,
+          );
+    // An enlisted write in a nested transaction did not go through its handle, so the work expects it to stay.
+    throw isUsable && transaction.writes === writes ? error : fail(scope, error);
+  }
+}
+
+async function openIn(scope: Scope, owner: object): Promise<{ readonly handle: Transaction }> {
+  if (scope.failure !== null) throw scope.failure.error;
+  return scope.transaction.open(owner).catch((error: unknown) => {
+    throw fail(scope, error);
+  });
+}
+
+/** A transaction that the work has begun by hand. */
+interface Nested {
+  readonly savepoint: Savepoint | null;
+  readonly writes: number;
+  readonly deferred: readonly Deferred[];
+}
+
+function createSession(origin: Frame, owner: object): Session {
+  const { scope } = origin;
+  const { transaction } = scope;
+  const open: Nested[] = [];
+  const inTurn = <T>(work: (frame: Frame) => Promise<T>): Promise<T> =>
+    scope.isOpen
+      ? takeTurn(origin, work)
+      : Promise.reject(new Error('This transaction was begun inside withOutbox, which has ended.'));
+  const control = (work: () => Promise<void>): Promise<void> =>
+    inTurn(() =>
+      work().catch((error: unknown) => {
+        throw fail(scope, error);
+      }),
+    );
+  const end = (finish: (nested: Nested) => Promise<void>) => async (): Promise<void> => {
+    if (open.length === 0) return;
+    await control(async () => {
+      const nested = open.pop();
+      if (nested === undefined) return;
+      transaction.unfinished -= 1;
+      await finish(nested);
+    });
+  };
+  return {
+    isOpen: () => scope.isOpen,
+    isInTransaction: () => open.length > 0,
+    run: (work) =>
+      inTurn(async (frame) => {
+        // After an error in its own transaction the work rolls back, or its commit fails.
+        if (open.length > 0) return work((await openIn(scope, owner)).handle);
+        const result = await runInTransaction(frame, owner, frame.options.savepoints === true, work);
+        transaction.writes += 1;
+        return result;
+      }),
+    begin: () =>
+      control(async () => {
+        await openIn(scope, owner);
+        open.push({
+          savepoint: await transaction.savepoint(),
+          writes: transaction.writes,
+          deferred: [...scope.deferred],
+        });
+        transaction.unfinished += 1;
+      }),
+    commit: end(async ({ savepoint }) => {
+      await savepoint?.release();
+      if (open.length === 0) transaction.writes += 1;
+    }),
+    rollBack: end(async ({ savepoint, writes, deferred }) => {
+      await savepoint?.rollBack();
+      scope.deferred = scope.deferred.filter((each) => deferred.includes(each));
+      if (transaction.writes > writes || transaction.unfinished > open.length)
+        fail(
+          scope,
+          new Error(
+            'A rollback inside withOutbox may have undone writes that were not part of its transaction, so nothing is committed.',
+          ),
+        );
+    }),
+  };
+}

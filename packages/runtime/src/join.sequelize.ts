@@ -1,0 +1,93 @@
+import { hasMethod, propertyOf } from './driver-types.js';
+import { checkEarlierWrapper } from './pool/checkout.js';
+import { client } from './pool/client.js';
+import type { Raw } from './pool/client.js';
+import { isWriting } from './pool/joined-scope.js';
+import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
+import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
+import { afterCommit, openFrame, outside } from './scope.js';
+
+interface Manager {
+  getConnection(options?: { readonly type?: string; readonly useMaster?: boolean }): Promise<Raw>;
+  releaseConnection(connection: Raw): unknown;
+  destroyConnection?(connection: Raw): unknown;
+}
+
+interface Hooks {
+  runHooks(name: string, ...args: unknown[]): Promise<void>;
+}
+
+interface Transaction {
+  afterCommit(hook: (transaction: unknown) => unknown): unknown;
+}
+
+const ownCheckout = { useMaster: true };
+const dialects = { postgresql: /^postgres$/, mysql: /^(?:mysql|mariadb)$/ };
+
+/** Makes every query of a Sequelize object part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+export function joinPool<Sequelize>(sequelize: Sequelize): Sequelize {
+  const options = propertyOf(sequelize, 'options');
+  const dialect = propertyOf(options, 'dialect');
+  if (!isJoinable(typeof dialect === 'string' && dialects[client.dialect].test(dialect), 'Sequelize')) return sequelize;
+  const manager = propertyOf(sequelize, 'connectionManager') as Manager;
+  requireMember(
+    hasMethod(manager, 'getConnection') && hasMethod(manager, 'releaseConnection'),
+    'connectionManager.getConnection',
+  );
+  if (!joined.has(manager))
+    joinManager(manager, sequelize as unknown as Hooks, Boolean(propertyOf(options, 'replication')));
+  const transaction = propertyOf(
+    propertyOf(propertyOf(sequelize, 'constructor'), 'Transaction'),
+    'prototype',
+  ) as Transaction;
+  if (hasMethod(transaction, 'afterCommit') && !joined.has(transaction)) deferHooks(transaction);
+  return sequelize;
+}
+
+function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void {
+  joined.add(manager);
+  const [get, release] = [manager.getConnection.bind(manager), manager.releaseConnection.bind(manager)];
+  const destroy = manager.destroyConnection?.bind(manager) ?? release;
+  const runHooks = hooks.runHooks.bind(hooks);
+  // The outbox's own checkouts may have no tenant. A hook must not fail them for that, as Sequelize would also leak the connection.
+  hooks.runHooks = (name, ...args) =>
+    args.includes(ownCheckout) ? runHooks(name, ...args).catch(ignore) : runHooks(name, ...args);
+  const withHooks = async (standIn: Raw, given: object): Promise<Raw> => {
+    const options = openFrame()?.scope.isRecording === true ? ownCheckout : given;
+    try {
+      await hooks.runHooks('beforePoolAcquire', options);
+      await hooks.runHooks('afterPoolAcquire', standIn, options);
+      return standIn;
+    } catch (error) {
+      releaseStandIn(standIn, false);
+      throw error;
+    }
+  };
+  const pool = new SqlPool(client, {
+    acquire: () => get(ownCheckout),
+    hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),
+    release: (raw, isBroken): void => void Promise.resolve((isBroken ? destroy : release)(raw)).catch(ignore),
+  });
+  manager.getConnection = (options) => {
+    const isForReplica = hasReplicas && options?.type === 'SELECT' && options.useMaster !== true && !isWriting();
+    const borrowed = isForReplica ? null : pool.borrow();
+    return (
+      borrowed?.then((standIn) => withHooks(standIn, options ?? {})) ??
+      outside(() => get(options)).then((raw) => pool.watch(raw))
+    );
+  };
+  manager.releaseConnection = (connection) =>
+    releaseStandIn(connection, false) ? Promise.resolve() : release(connection);
+  manager.destroyConnection = (connection) =>
+    releaseStandIn(connection, true) ? Promise.resolve() : destroy(connection);
+}
+
+/** A transaction in a scope ends before the real commit, which its hooks have to wait for. */
+function deferHooks(prototype: Transaction): void {
+  joined.add(prototype);
+  const register = propertyOf(prototype, 'afterCommit') as Transaction['afterCommit'];
+  prototype.afterCommit = function (this: Transaction, hook) {
+    if (typeof hook !== 'function' || !isStandIn(propertyOf(this, 'connection'))) return register.call(this, hook);
+    return register.call(this, (transaction) => afterCommit(() => hook.call(this, transaction)));
+  };
+}

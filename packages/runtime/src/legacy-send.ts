@@ -1,0 +1,151 @@
+/** Called when the broker's client has reported that a send succeeded. */
+export type OnSent = () => void;
+
+interface Expected {
+  /** Events that `store` has stored, by id. */
+  readonly events: Map<string, OnSent>;
+  /** The blocks of `captureCall` that are running. */
+  readonly calls: Set<{ readonly args: readonly unknown[]; readonly onSent: OnSent }>;
+}
+
+/** One for the process: a shared library has a copy of this file, and sends what a service has stored. */
+const expectedKey = Symbol.for('outboxify.sends.v1');
+const shared = globalThis as unknown as { [expectedKey]?: Expected };
+const expected = (shared[expectedKey] ??= { events: new Map(), calls: new Set() });
+
+/** Events that are rolled back or never sent are forgotten once this many later ones wait. */
+const maxEvents = 20_000;
+
+/**
+ * Returns a broker's client whose successful sends are noted on their outbox rows, so that the cut-over can tell them from
+ * those that the relay has to deliver: `noteSend(client).emit('order.placed', event)`. Other calls pass through.
+ */
+export function noteSend<Client>(client: Client): Client {
+  const target = Object(client) as object;
+  if (target !== (client as unknown)) return client;
+  const get = (_: object, name: string | symbol): unknown => {
+    const member: unknown = Reflect.get(target, name);
+    if (typeof member !== 'function' || typeof name !== 'string' || name === 'constructor') return member;
+    return (...args: unknown[]): unknown => {
+      const waiting = takeExpected(args);
+      if (waiting.length === 0) return Reflect.apply(member, target, args);
+      return watchSend(target, name, args, () => waiting.forEach((onSent) => onSent()));
+    };
+  };
+  // A proxy of the client itself could not replace the methods of a frozen one.
+  return new Proxy(Object.create(Object.getPrototypeOf(target) as object | null) as object, {
+    get,
+  }) as unknown as Client;
+}
+
+/** Has `noteSend` report the send of a stored event. */
+export function expectEvent(id: string, onSent: OnSent): void {
+  expected.events.set(id, onSent);
+  if (expected.events.size > maxEvents) expected.events.delete(String(expected.events.keys().next().value));
+}
+
+/** Has `noteSend` report the call with these very arguments while `block` runs. */
+export async function expectCall(args: readonly unknown[], onSent: OnSent, block: () => unknown): Promise<unknown> {
+  const call = { args, onSent };
+  expected.calls.add(call);
+  try {
+    return await block();
+  } finally {
+    expected.calls.delete(call);
+  }
+}
+
+function takeExpected(args: readonly unknown[]): OnSent[] {
+  const call = Array.from(expected.calls).find(
+    (each) => each.args.length === args.length && each.args.every((value, at) => value === args[at]),
+  );
+  if (call !== undefined && expected.calls.delete(call)) return [call.onSent];
+  if (expected.events.size === 0) return [];
+  return eventIdsIn(args, 0).flatMap((id) => {
+    const onSent = expected.events.get(id);
+    expected.events.delete(id);
+    return onSent ?? [];
+  });
+}
+
+/** An event may be encoded, and inside a record or a command. An event inside another one is only its data. */
+function eventIdsIn(value: unknown, depth: number): string[] {
+  if (depth > 6) return [];
+  if (typeof value === 'string' || value instanceof Uint8Array)
+    return eventIdsIn(parse(Buffer.from(value as Uint8Array).toString()), depth + 1);
+  if (typeof value !== 'object' || value === null) return [];
+  const { eventId } = value as { readonly eventId?: unknown };
+  return typeof eventId === 'string' ? [eventId] : Object.values(value).flatMap((each) => eventIdsIn(each, depth + 1));
+}
+
+function parse(text: string): unknown {
+  try {
+    return text.includes('eventId') ? JSON.parse(text) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the client says if a call succeeded. Without a callback, node-rdkafka only queues a message, even if no broker is up. */
+export function reportsResult(method: string, args: readonly unknown[]): boolean {
+  return method !== 'produce' || typeof args[args.length - 1] === 'function';
+}
+
+/** Calls a method of a client, and `onSent` when the best confirmation that the client has is there. Returns what the method returns. */
+export function watchSend(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
+  const call = (name: string, given: readonly unknown[]): unknown =>
+    Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
+  const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
+  const last = args[args.length - 1];
+  const confirm = (error: unknown, answer: unknown): void => {
+    if ((error === null || error === undefined) && isWhole(answer)) onSent();
+  };
+  if (typeof last === 'function') {
+    const callback = (...answer: unknown[]): unknown => {
+      confirm(answer[0], answer[1]);
+      return Reflect.apply(last, undefined, answer);
+    };
+    return call(method, [...args.slice(0, -1), callback]);
+  }
+  // An AMQP confirm channel takes a callback after its options.
+  if (has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method))
+    return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
+  const result = call(method, args);
+  // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
+  if (result === undefined && has('flush') && has('drain'))
+    void Promise.resolve(call('flush', [])).then(onSent, (): undefined => undefined);
+  else if (reportsResult(method, args)) return watchResult(method, result, onSent);
+  return result;
+}
+
+/** Calls `onSent` when the result of a send says that it succeeded. Returns a result that the caller uses in its place. */
+export function watchResult(method: string, result: unknown, onSent: OnSent): unknown {
+  const { then, subscribe, promise } = Object(result) as Record<string, unknown>;
+  // A new promise, so that a rejection which nobody handles is still reported.
+  if (typeof then === 'function')
+    return Promise.resolve(result).then((answer) => {
+      if (isWhole(answer)) onSent();
+      return answer;
+    });
+  // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
+  if (typeof subscribe === 'function') {
+    if (method === 'emit') Reflect.apply(subscribe, result, [{ complete: onSent, error: (): undefined => undefined }]);
+  } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
+  else onSent();
+  return result;
+}
+
+/** A request of AWS SDK v2 is not sent yet. */
+function watchRequest(request: object, onSent: OnSent): void {
+  const on: unknown = Reflect.get(request, 'on');
+  const confirm = ({ data }: { readonly data?: unknown }): void => {
+    if (isWhole(data)) onSent();
+  };
+  if (typeof on === 'function') Reflect.apply(on, request, ['success', confirm]);
+}
+
+/** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. */
+function isWhole(answer: unknown): boolean {
+  const { Failed: failed, FailedEntryCount: count } = Object(answer) as Record<string, unknown>;
+  return !(Array.isArray(failed) && failed.length > 0) && !(Number(count) > 0);
+}

@@ -1,0 +1,23 @@
+import { settings } from './current-settings.js';
+import { collectionOf } from './database.mongodb.js';
+import type { Transaction } from './database.mongodb.js';
+
+/** Changes `last_error` of the documents that still have one text there. It runs outside the transaction, which a relay's write would fail. */
+export async function replaceNote(
+  transaction: Transaction,
+  ids: readonly string[],
+  from: string,
+  to: string,
+): Promise<void> {
+  const collection = collectionOf<{ readonly _id: string; readonly last_error: string | null }>(
+    transaction,
+    settings.outbox,
+  );
+  await collection.updateMany(
+    { _id: { $in: ids.map((id) => id.toLowerCase()) }, last_error: from },
+    { $set: { last_error: to } },
+  );
+}
+
+/** Whether a note gets a transaction of its own. */
+export const needsTransaction: boolean = true;

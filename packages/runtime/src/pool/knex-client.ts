@@ -1,0 +1,50 @@
+import { hasMethod, propertyOf } from '../driver-types.js';
+import { outside } from '../scope.js';
+import { belowOverrides, checkEarlierWrapper } from './checkout.js';
+import { client } from './client.js';
+import type { Raw } from './client.js';
+import { ignore, isJoinable, joined, requireMember } from './pool.js';
+import { releaseStandIn, SqlPool } from './sql-pool.js';
+
+interface KnexClient {
+  readonly pool?: { _executeEventHandlers?(event: string, ...args: unknown[]): void };
+  acquireConnection(): Promise<Raw>;
+  releaseConnection(connection: Raw): Promise<unknown>;
+}
+
+/** Knex's pool discards a connection that has this property. */
+const disposed = '__knex__disposed';
+const dialects = { postgresql: /^(?:postgresql|cockroachdb)$/, mysql: /^(?:mysql|mariadb)$/ };
+let lastEventId = 0;
+
+export function joinKnex(knex: unknown): void {
+  const target = propertyOf(knex, 'client') as KnexClient;
+  const dialect = propertyOf(target, 'dialect');
+  if (!isJoinable(typeof dialect === 'string' && dialects[client.dialect].test(dialect), 'Knex') || joined.has(target))
+    return;
+  requireMember(
+    hasMethod(target, 'acquireConnection') && hasMethod(target, 'releaseConnection'),
+    'client.acquireConnection',
+  );
+  joined.add(target);
+  const methods = belowOverrides(target, ['acquireConnection', 'releaseConnection']);
+  const [acquire, release] = [methods.acquireConnection.bind(target), methods.releaseConnection.bind(target)];
+  const pool = new SqlPool(client, {
+    acquire,
+    release: (raw, isBroken): void =>
+      void release(
+        isBroken ? Object.assign(raw, { [disposed]: 'a statement of an outbox scope has failed' }) : raw,
+      ).catch(ignore),
+    hasHiddenHooks: checkEarlierWrapper(target, 'acquireConnection'),
+    emit(event, standIn) {
+      if (event === 'release') return target.pool?._executeEventHandlers?.(event, standIn);
+      // Listeners pair these two events by an id. The pool's own ids are positive.
+      const id = (lastEventId -= 1);
+      target.pool?._executeEventHandlers?.('acquireRequest', id);
+      target.pool?._executeEventHandlers?.('acquireSuccess', id, standIn);
+    },
+  });
+  methods.acquireConnection = () => pool.borrow() ?? outside(acquire).then((raw) => pool.watch(raw));
+  methods.releaseConnection = (connection) =>
+    releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
+}

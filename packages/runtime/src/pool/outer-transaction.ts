@@ -1,0 +1,67 @@
+import { clearTimeout, setTimeout } from 'timers';
+import type { Handle } from '../run.js';
+import { outside } from '../scope.js';
+import { limits } from './pool.js';
+import type { Pool, Statement } from './pool.js';
+import { SavepointLog } from './savepoint-log.js';
+
+/** What a scope leaves with a transaction that is not its own. */
+export interface Follower {
+  beforeCommit?(): Promise<void>;
+  /** Never rejects. */
+  afterCommit?(): Promise<void>;
+  afterRollBack?(): void;
+}
+
+/** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
+export class OuterTransaction {
+  isOpen = true;
+  private readonly log = new SavepointLog<Follower>();
+
+  readonly pool: Pool;
+  readonly handle: Handle;
+
+  constructor(pool: Pool, handle: Handle) {
+    this.pool = pool;
+    this.handle = handle;
+  }
+
+  follow(follower: Follower): void {
+    this.log.entries.push(follower);
+  }
+
+  /** Runs a statement of the transaction. `isCommitted` reads the answer to a COMMIT. */
+  async run<T>(
+    { kind, name }: Statement,
+    send: () => Promise<T>,
+    isCommitted: (result: T) => boolean = () => true,
+  ): Promise<T> {
+    if (kind === 'commit') return this.commit(send, isCommitted);
+    if (kind === 'rollBack') this.isOpen = false;
+    if (kind === 'rollBack' || kind === 'rollBackTo')
+      for (const each of this.log.rollBack(name)) each.afterRollBack?.();
+    if (kind === 'savepoint') this.log.setSavepoint(name ?? '');
+    return send();
+  }
+
+  private async commit<T>(send: () => Promise<T>, isCommitted: (result: T) => boolean): Promise<T> {
+    for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
+    const result = await send();
+    this.isOpen = false;
+    const followers = this.log.rollBack();
+    if (isCommitted(result) && followers.length > 0) await outside(() => runAfterCommit(followers));
+    return result;
+  }
+}
+
+/** The caller still holds its connection, so it does not wait long for a slow broker, or a call that needs the pool. */
+function runAfterCommit(followers: readonly Follower[]): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, limits.patienceMs);
+    const runAll = async (): Promise<void> => {
+      for (const follower of followers) await follower.afterCommit?.();
+      clearTimeout(timer);
+    };
+    void runAll().then(resolve);
+  });
+}

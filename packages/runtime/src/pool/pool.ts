@@ -1,0 +1,129 @@
+import { propertyOf } from '../driver-types.js';
+import { processWide } from '../process-wide.js';
+import type { Handle } from '../run.js';
+import type { EarlyReason } from '../scope-reports.js';
+
+/** A joined pool or client, as a scope needs it. */
+export interface Pool<Real extends Connection = Connection> {
+  readonly dialect: 'postgresql' | 'mysql' | 'mongodb';
+  /** The same object for all pools that lead to one database, such as those of a cluster. */
+  readonly database: object;
+  /** Whether any other pool of that database can run its statements. A replica cannot. */
+  readonly isInterchangeable?: boolean;
+  /** True if application code runs at the checkout of real connections only, so that borrowers cannot share one. */
+  readonly hasHiddenHooks?: boolean;
+  acquire(): Promise<Real>;
+}
+
+/** One real connection. For Prisma and MongoDB it stands for one transaction of the client. */
+export interface Connection {
+  readonly handle: Handle;
+  begin(isReadCommitted: boolean): Promise<unknown>;
+  /** Rejects unless the database has committed. */
+  commit(): Promise<unknown>;
+  rollBack(): Promise<unknown>;
+  release(isBroken: boolean): void;
+  /** Missing for MongoDB. */
+  readonly sql?: Sql;
+}
+
+export interface Sql {
+  /** Runs statements without parameters, such as SAVEPOINT. Resolves to false if the client cannot send them. */
+  control(statements: readonly string[]): Promise<boolean>;
+  select<Row>(statement: string, values: readonly unknown[]): Promise<readonly Row[]>;
+}
+
+/** What a statement of the application means for a transaction. */
+export interface Statement {
+  /**
+   * `level` sets the isolation of the next or current transaction. `apart` cannot run in a savepoint. `cancel` stops
+   * the statement of another connection.
+   */
+  readonly kind:
+    'read' | 'write' | 'begin' | 'level' | 'commit' | 'rollBack' | 'savepoint' | 'rollBackTo' | 'apart' | 'cancel';
+  /** Of a savepoint. */
+  readonly name?: string;
+  /** For `begin` and `level`: the modes in lower case, such as 'isolation level serializable'. */
+  readonly modes?: string;
+  /** For `apart`. */
+  readonly reason?: EarlyReason;
+  /** For `apart`: it begins or ends a transaction by itself. */
+  readonly isScript?: boolean;
+  /** The table whose rows it locks. */
+  readonly locks?: string;
+  /** It takes its lock on purpose, as `FOR UPDATE` does. */
+  readonly isLockingRead?: boolean;
+  /** The settings that it changes until the end of its transaction. */
+  readonly settings?: readonly string[];
+  /** The settings that it changes for the rest of the session. */
+  readonly changes?: readonly string[] | 'all' | 'unknown';
+  /** True if a listener of the pool sends it at a checkout. */
+  readonly isOfListener?: boolean;
+  /** True for a SELECT that only calls a function of the application. */
+  readonly isBareCall?: boolean;
+}
+
+/** Sends a statement of the application. */
+export type Send<Real, T> = (connection: Real) => Promise<T>;
+
+/** The result of a BEGIN, COMMIT or ROLLBACK that did not go to the database as it was written. */
+export class Answer {
+  readonly isOutboxAnswer = true;
+
+  readonly command: string;
+
+  constructor(command: string) {
+    this.command = command;
+  }
+}
+
+/** An answer may come from another copy of the run time, so `instanceof` would not do. */
+export function isAnswer(result: unknown): result is Answer {
+  return propertyOf(result, 'isOutboxAnswer') === true;
+}
+
+/** The pools, clients and prototypes that any copy of the run time has joined. */
+export const joined = processWide('joined', new WeakSet<object>());
+
+/** In milliseconds. */
+export const limits = {
+  /** Without a statement for this long, a scope commits early. Its option `idleMs` replaces it. */
+  idleMs: 5_000,
+  /** A statement waits for another transaction of its scope until that has paused for this long. */
+  pauseMs: 10,
+  /** The same if the two began in parallel or lock one table. */
+  patienceMs: 2_000,
+  /** At its end, a scope waits for a transaction of its work until that has paused for this long. */
+  openMs: 30_000,
+};
+
+export function ignore(): void {
+  // The caller has the error that matters.
+}
+
+/** Returns the pool below the database object of Drizzle or pg-promise, or else its argument. */
+export function poolBelow(given: unknown): unknown {
+  return (
+    propertyOf(given, '$client') ??
+    propertyOf(propertyOf(given, 'session'), 'client') ??
+    propertyOf(given, '$pool') ??
+    given
+  );
+}
+
+/** Returns its first argument. Tests pass mocks and other databases, so what cannot be joined is no error. */
+export function isJoinable(isExpected: boolean, expected: string): boolean {
+  if (!isExpected && process.env['NODE_ENV'] !== 'test')
+    console.warn(
+      `outbox: joinPool takes ${expected} on the database of the outbox, and got something else. Scopes will send their messages without storing them.`,
+    );
+  return isExpected;
+}
+
+/** Checks at start-up that a library still has a member that the join relies on. */
+export function requireMember(isThere: boolean, member: string): void {
+  if (!isThere)
+    throw new TypeError(
+      `joinPool needs '${member}', which this version of the library lacks. Go back to the earlier version, or run 'outboxify update --write' with the latest outboxify.`,
+    );
+}

@@ -1,0 +1,249 @@
+import type { Runner } from '../run.js';
+import { bindToScope, openFrame } from '../scope.js';
+import { activate } from './activate.js';
+import { currentScope } from './joined-scope.js';
+import type { Lease } from './lease.js';
+import { OuterTransaction } from './outer-transaction.js';
+import type { Answer, Connection, Pool, Send, Statement } from './pool.js';
+import { classify } from './statements.js';
+
+/** A driver's connection, with the statements of a scope. */
+export interface SqlConnection<Raw> extends Connection {
+  readonly raw: Raw;
+}
+
+/** Gets a statement to the connection that has to run it. */
+export type Route<Raw> = <T>(statement: Statement, send: Send<Raw, T>) => Promise<T | Answer>;
+
+/** What differs between the drivers. */
+export interface Client<Raw extends object> {
+  readonly dialect: 'postgresql' | 'mysql';
+  /** Runs a statement of the generated code. `command` is PostgreSQL's answer to it. */
+  query(
+    raw: Raw,
+    statement: string,
+    values: readonly unknown[],
+  ): Promise<{ rows: unknown[]; affected: number; command?: string }>;
+  /** Has `watch` see the statements of a real connection. Returns the way past it. */
+  watch(raw: Raw, watch: Watch<Raw>): Raw;
+  /** Returns what a borrower gets. */
+  standIn(raw: Raw, route: Route<Raw>, lease: Lease<SqlConnection<Raw>>): Raw;
+}
+
+/** Where the real connections come from. */
+export interface Source<Raw> {
+  acquire(): Promise<Raw>;
+  release(raw: Raw, isBroken: boolean): void;
+  readonly hasHiddenHooks?: boolean;
+  /** Runs the application's listeners for a stand-in, as the pool does for a real connection. */
+  emit?(event: 'acquire' | 'release', standIn: Raw): void;
+}
+
+const leases = new WeakMap<object, { release(isBroken: boolean): void }>();
+
+/** Gives a stand-in back. Returns false for a real connection. */
+export function releaseStandIn(connection: object, isBroken: boolean): boolean {
+  const lease = leases.get(connection);
+  lease?.release(isBroken);
+  return lease !== undefined;
+}
+
+export function isStandIn(connection: unknown): boolean {
+  return leases.has(connection as object);
+}
+
+/** A pool of connections that take SQL. */
+export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
+  readonly dialect: 'postgresql' | 'mysql';
+  readonly database: object;
+  readonly hasHiddenHooks: boolean;
+  private readonly watches = new WeakMap<Raw, { readonly watch: Watch<Raw>; readonly plain: Raw }>();
+
+  private readonly client: Client<Raw>;
+  private readonly source: Source<Raw>;
+
+  constructor(client: Client<Raw>, source: Source<Raw>, database?: object) {
+    this.client = client;
+    this.source = source;
+    this.dialect = client.dialect;
+    this.database = database ?? this;
+    this.hasHiddenHooks = source.hasHiddenHooks === true;
+    activate();
+  }
+
+  /** Returns a stand-in for the connection of the caller's scope, or null if the caller has to get a real one. */
+  borrow(): Promise<Raw> | null {
+    let standIn: Raw | undefined;
+    const borrowed = currentScope()?.borrow(this, () => standIn && this.source.emit?.('release', standIn)) ?? null;
+    if (borrowed === null) return null;
+    const { lease, shared } = borrowed;
+    let isOfListener = true;
+    const route: Route<Raw> = (statement, send) =>
+      lease.run(isOfListener ? { ...statement, isOfListener } : statement, ({ raw }) => send(raw));
+    const toStandIn = ({ raw }: SqlConnection<Raw>): Raw => {
+      standIn = this.client.standIn(raw, route, lease);
+      leases.set(standIn, lease);
+      this.source.emit?.('acquire', standIn);
+      isOfListener = false;
+      return standIn;
+    };
+    return shared
+      .connect()
+      .then(toStandIn)
+      .catch((error: unknown) => {
+        lease.release(false);
+        throw error;
+      });
+  }
+
+  /** Called with each real connection that leaves the pool. A scope may be given it later, in a transaction. */
+  watch(raw: Raw): Raw {
+    const known = this.watches.get(raw);
+    known?.watch.reset();
+    if (known !== undefined) return raw;
+    const watch = new Watch<Raw>(this, () => this.runnerOf(plain));
+    const plain: Raw = this.client.watch(raw, watch);
+    this.watches.set(raw, { watch, plain });
+    return raw;
+  }
+
+  async acquire(): Promise<SqlConnection<Raw>> {
+    const raw = this.watch(await this.source.acquire());
+    const plain = this.watches.get(raw)?.plain ?? raw;
+    const isMysql = this.dialect === 'mysql';
+    const send = (statement: string): ReturnType<Client<Raw>['query']> => this.client.query(plain, statement, []);
+    const sendEach = async (statements: readonly string[]): Promise<boolean> => {
+      for (const statement of isMysql ? statements : [statements.join('; ')]) await send(statement);
+      return true;
+    };
+    const level = 'ISOLATION LEVEL READ COMMITTED';
+    return {
+      raw,
+      handle: this.runnerOf(plain),
+      begin: (isReadCommitted) =>
+        isReadCommitted
+          ? sendEach(isMysql ? [`SET TRANSACTION ${level}`, 'BEGIN'] : [`BEGIN ${level}`])
+          : send('BEGIN'),
+      async commit() {
+        // After a failed statement, PostgreSQL answers COMMIT with a rollback and no error.
+        if ((await send('COMMIT')).command === 'ROLLBACK')
+          throw new Error('The database has rolled the scope back after an error.');
+      },
+      rollBack: () => send('ROLLBACK'),
+      release: listenForErrors(raw, (isBroken) => this.source.release(raw, isBroken)),
+      sql: {
+        control: sendEach,
+        select: async <Row>(statement: string, values: readonly unknown[]) =>
+          (await this.client.query(plain, statement, values)).rows as Row[],
+      },
+    };
+  }
+
+  private runnerOf(raw: Raw): Runner {
+    return {
+      runStatement: async <Row>(statement: string, values: readonly unknown[]) => {
+        const { rows, affected } = await this.client.query(raw, statement, values);
+        return { rows: rows as Row[], affected };
+      },
+    };
+  }
+}
+
+/** Without a listener, a connection that is lost between two statements would end the process. */
+function listenForErrors(raw: object, release: (isBroken: boolean) => void): (isBroken: boolean) => void {
+  const emitter = raw as Partial<NodeJS.EventEmitter>;
+  let isLost = false;
+  const onError = (): void => void (isLost = true);
+  // Each borrower may add listeners of its own.
+  emitter.setMaxListeners?.(0);
+  emitter.on?.('error', onError);
+  return (isBroken) => {
+    release(isBroken || isLost);
+    if (!isLost) emitter.removeListener?.('error', onError);
+  };
+}
+
+const mayBeControl = /^\s*(?:begin|start|commit|end|rollback|abort|--|\/\*)/i;
+
+/** Follows the transactions of a real connection, since a scope can write in one that its caller has opened. */
+export class Watch<Raw> {
+  private isInTransaction = false;
+  private outer: OuterTransaction | null = null;
+  private last: Promise<unknown> = Promise.resolve();
+  private running = 0;
+
+  private readonly pool: Pool & { readonly dialect: 'postgresql' | 'mysql' };
+  private readonly createRunner: () => Runner;
+
+  constructor(pool: Pool & { readonly dialect: 'postgresql' | 'mysql' }, createRunner: () => Runner) {
+    this.pool = pool;
+    this.createRunner = createRunner;
+  }
+
+  reset(isInTransaction = false): void {
+    this.isInTransaction = isInTransaction;
+    this.outer = null;
+  }
+
+  /** Returns true if no scope is concerned, so that the statement goes straight to the driver. */
+  passes(text: string): boolean {
+    if (this.outer !== null || this.running > 0 || openFrame() !== null) return false;
+    if (mayBeControl.test(text)) this.note(classify(text, undefined, this.pool.dialect));
+    return true;
+  }
+
+  /** Returns the route for the other statements. `raw` must not lead back to this watch. */
+  routeTo(raw: Raw): Route<Raw> {
+    return (statement, send) => {
+      const result = this.last.then(() => this.run(statement, () => send(raw)));
+      const done = (): number => (this.running -= 1);
+      this.running += 1;
+      this.last = result.then(done, done);
+      return result;
+    };
+  }
+
+  private async run<T>(statement: Statement, send: () => Promise<T>): Promise<T> {
+    const scope = currentScope();
+    if (scope !== null && this.isInTransaction) this.outer ??= new OuterTransaction(this.pool, this.createRunner());
+    const { outer } = this;
+    await scope?.meet(statement, this.pool, outer);
+    this.note(statement);
+    if (outer === null) return send();
+    const result = await outer.run(
+      statement,
+      send,
+      (answer) => (answer as { command?: string } | undefined)?.command !== 'ROLLBACK',
+    );
+    if (statement.kind === 'savepoint') scope?.markMessages(outer);
+    return result;
+  }
+
+  private note({ kind }: Statement): void {
+    if (kind === 'begin' || kind === 'commit' || kind === 'rollBack') this.reset(kind === 'begin');
+  }
+}
+
+/** Binds the callback among the arguments of a query. A connection calls back in the context that it was made in. */
+export function bindCallback(args: unknown[]): unknown[] {
+  const last = args[args.length - 1];
+  if (typeof last === 'function') args[args.length - 1] = bindToScope(last as () => void);
+  return args;
+}
+
+/** Returns an object with some members of its own, and all others from a real connection. */
+export function overlay<Raw extends object>(raw: Raw, members: object): Raw {
+  const own = Object.assign(Object.create(Object.getPrototypeOf(raw) as object | null) as Raw, members);
+  const isOwn = (name: PropertyKey): boolean => Object.prototype.hasOwnProperty.call(own, name);
+  const standIn: Raw = new Proxy(own, {
+    get(_, name) {
+      const member: unknown = Reflect.get(isOwn(name) ? own : raw, name);
+      if (isOwn(name) || typeof member !== 'function' || name === 'constructor') return member;
+      return (...args: unknown[]): unknown => {
+        const result: unknown = Reflect.apply(member, raw, args);
+        return result === raw ? standIn : result;
+      };
+    },
+  });
+  return standIn;
+}

@@ -1,0 +1,60 @@
+import type { Delivery } from '../delivery.js';
+import type { MessageKey, TextFields } from '../route-types.js';
+import { headersOf, optionsOf, without } from './captured.js';
+import { keyOf } from './message-key.js';
+import type { CapturedOutboxMessage, OutboxMessage } from './publisher.js';
+
+/** What an entry for SNS and one for SQS have in common. */
+export interface AwsEntry {
+  readonly Id: string;
+  readonly MessageAttributes: Record<string, { readonly DataType: 'String'; readonly StringValue: string }>;
+  readonly MessageGroupId?: string;
+  readonly MessageDeduplicationId?: string;
+}
+
+/** The id of the event is an attribute; a FIFO topic or queue also knows copies by it. */
+export function toAwsEntry(
+  destination: string,
+  route: { readonly attributes?: TextFields; readonly key?: MessageKey },
+  message: OutboxMessage,
+): AwsEntry {
+  const attributes = Object.entries({ ...route.attributes, eventId: message.id }).map(
+    ([name, value]) => [name, { DataType: 'String', StringValue: value }] as const,
+  );
+  const group = isFifo(destination)
+    ? { MessageGroupId: keyOf(route.key, message) ?? message.id, MessageDeduplicationId: message.id }
+    : {};
+  return { Id: message.id, MessageAttributes: Object.fromEntries(attributes), ...group };
+}
+
+/** The entry as the service passed it, without its body. */
+export function toCapturedAwsEntry({ id, delivery }: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
+  const options = without(optionsOf(delivery), 'target');
+  const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
+  return {
+    ...options,
+    ...attributes,
+    ...lateDeduplication(delivery),
+    ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }),
+    Id: id,
+  };
+}
+
+const deduplicationMs = 300_000;
+const lateAfterMs = 30_000;
+
+/**
+ * AWS drops a message whose hash it has seen in the last five minutes. In a backlog, that would hit equal messages that were
+ * published hours apart. So the id of a late message also names the five minutes in which it was published.
+ */
+function lateDeduplication({ hashedAt, options }: Delivery): Pick<AwsEntry, 'MessageDeduplicationId'> {
+  if (hashedAt === undefined || Date.now() - hashedAt < lateAfterMs) return {};
+  return {
+    MessageDeduplicationId: `${String(options?.['MessageDeduplicationId'])}-${Math.floor(hashedAt / deduplicationMs)}`,
+  };
+}
+
+/** Whether a topic or queue keeps the order of each group. */
+export function isFifo(destination: string): boolean {
+  return destination.endsWith('.fifo');
+}

@@ -1,0 +1,161 @@
+import { decryptColumn } from '../payload-cipher.js';
+import { toTypeKey } from './breaker.js';
+import type { Breaker } from './breaker.js';
+import { destinationOf } from './destinations.js';
+import type { Destination } from './destinations.js';
+import { BrokerFault, DestinationFull, reasonOf, within } from './publisher.js';
+import type { Publisher } from './publisher.js';
+import type { ClaimedRow } from './claimed-row.js';
+
+/** What became of a batch. A row that is in none of the lists stays as it was. */
+export interface BatchResult {
+  readonly sent: readonly ClaimedRow[];
+  readonly faulty: readonly { readonly row: ClaimedRow; readonly reason: string }[];
+  /** Rows whose type is not on the whitelist: a newer relay may know it. */
+  readonly unknown: readonly ClaimedRow[];
+  readonly answered: readonly string[];
+  readonly down: readonly { readonly broker: string; readonly publisher: Publisher; readonly reason: string }[];
+  /** Rows whose queue or stream had no room. They stay as they were. */
+  readonly full?: readonly { readonly row: ClaimedRow; readonly reason: string }[];
+  /** Rows of low priority that are closed without a publish. */
+  readonly dropped?: readonly ClaimedRow[];
+  /** Rows not tried, because one row tries the broker for all: the broker is suspect, or the row is. */
+  readonly heldBack: number;
+}
+
+interface Item {
+  readonly row: ClaimedRow;
+  /** The row in plain text. */
+  readonly message: ClaimedRow;
+  readonly destination: Destination;
+}
+
+type Answer = Item &
+  ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly reason: string });
+
+/** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
+const doubtAfter = 3;
+
+/** What a batch is published with. */
+export interface BatchParts {
+  readonly destinations: ReadonlyMap<string, Destination>;
+  readonly breaker: Breaker;
+  /** How long the broker may take to confirm. */
+  readonly timeoutMs: number;
+  /** Messages that were tried before go together: others like them got through. */
+  readonly trustsRetries?: boolean;
+}
+
+/** Publishes a batch all at once, so that the broker confirms its messages together. */
+export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchParts): Promise<BatchResult> {
+  const { breaker, timeoutMs } = parts;
+  const { items, unknown, refused, heldBack } = sortOut(rows, parts);
+  const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
+  const doubted =
+    heldBack.length === 0
+      ? [answers]
+      : await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
+  const summary = summarise(doubted.flat());
+  return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
+}
+
+function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false }: BatchParts) {
+  const items: Item[] = [];
+  const unknown: ClaimedRow[] = [];
+  const refused: { row: ClaimedRow; reason: string }[] = [];
+  const heldBack: Item[] = [];
+  const tried = new Set<string>();
+  const probes = findProbes(rows, breaker);
+  for (const row of rows) {
+    let destination: Destination | undefined;
+    let message: ClaimedRow;
+    try {
+      message = decryptRow(row);
+      destination = destinationOf(destinations, message);
+    } catch (error) {
+      refused.push({ row, reason: reasonOf(error) });
+      continue;
+    }
+    if (destination === undefined) {
+      unknown.push(row);
+    } else if (tried.has(destination.broker) || (probes.get(row.type) ?? row) !== row) {
+      heldBack.push({ row, message, destination });
+    } else {
+      items.push({ row, message, destination });
+      if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0)
+        tried.add(destination.broker);
+    }
+  }
+  return { items, unknown, refused, heldBack };
+}
+
+function decryptRow(row: ClaimedRow): ClaimedRow {
+  const payload = decryptColumn(row.payload);
+  if (payload === row.payload) return row;
+  const stored = row.storedDelivery ?? 'null';
+  const delivery = decryptColumn(typeof stored === 'string' ? stored : Buffer.from(stored).toString());
+  return { ...row, payload, storedDelivery: delivery === 'null' ? null : delivery };
+}
+
+/**
+ * Returns the one row that tests for room, for each type whose destination was full. Each rejected message is duplicated in the
+ * other queues of its exchange, so the rest wait. It is the oldest row, but after a while every second probe is the newest,
+ * because the oldest may never fit.
+ */
+function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<string, ClaimedRow> {
+  const probes = new Map<string, ClaimedRow>();
+  for (const row of rows) {
+    const failures = breaker.failures(toTypeKey(row.type));
+    const takesNewest = failures >= doubtAfter && failures % 2 === 1;
+    if (failures > 0 && (takesNewest || !probes.has(row.type))) probes.set(row.type, row);
+  }
+  return probes;
+}
+
+/**
+ * A message that makes the broker drop the connection, or that its client never answers for, looks like a broker that is
+ * down. When another message gets through and this one then fails once more, it was the message.
+ */
+async function doubt(
+  answer: Answer,
+  heldBack: readonly Item[],
+  breaker: Breaker,
+  timeoutMs: number,
+): Promise<readonly Answer[]> {
+  const { broker, publisher } = answer.destination;
+  const others = heldBack.filter((item) => item.destination.broker === broker);
+  const other = others.find((item) => item.row.type !== answer.row.type) ?? others[0];
+  const isInDoubt = answer.kind === 'broker' && (answer.row.attempts > 0 || breaker.failures(broker) >= doubtAfter);
+  if (!isInDoubt || other === undefined) return [answer];
+  await publisher.reset(broker).catch((): undefined => undefined);
+  const second = await publishOne(other, timeoutMs);
+  if (second.kind !== 'sent' && second.kind !== 'full') return [answer];
+  const again = await publishOne(answer, timeoutMs); // the broker may have come back in between
+  return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, second];
+}
+
+async function publishOne({ row, message, destination }: Item, timeoutMs: number): Promise<Answer> {
+  try {
+    await within(timeoutMs, destination.deliver(message), 'the confirmation of the broker');
+    return { row, message, destination, kind: 'sent' };
+  } catch (error) {
+    const kind = error instanceof DestinationFull ? 'full' : error instanceof BrokerFault ? 'broker' : 'message';
+    return { row, message, destination, kind, reason: reasonOf(error) };
+  }
+}
+
+function summarise(answers: readonly Answer[]): Omit<BatchResult, 'unknown' | 'heldBack'> {
+  const sent: ClaimedRow[] = [];
+  const faulty: { row: ClaimedRow; reason: string }[] = [];
+  const full: { row: ClaimedRow; reason: string }[] = [];
+  const down = new Map<string, BatchResult['down'][number]>();
+  for (const answer of answers) {
+    const { broker, publisher } = answer.destination;
+    if (answer.kind === 'sent') sent.push(answer.row);
+    else if (answer.kind === 'message') faulty.push({ row: answer.row, reason: answer.reason });
+    else if (answer.kind === 'full') full.push({ row: answer.row, reason: answer.reason });
+    else down.set(broker, { broker, publisher, reason: answer.reason });
+  }
+  const answered = new Set(answers.map((answer) => answer.destination.broker).filter((broker) => !down.has(broker)));
+  return { sent, faulty, full, answered: [...answered], down: [...down.values()] };
+}

@@ -1,0 +1,85 @@
+import { performance } from 'perf_hooks';
+import type { Transaction } from '../database.js';
+import type { BatchResult } from './batch.js';
+import type { ClaimLimits, RowInOrder } from './claimed-row.js';
+import { claimRowsInOrder, readOrder } from './rows.js';
+
+/** Aggregates that have to wait, with the time of `performance.now()` at which to look again. */
+export type HeldUp = Map<string, number>;
+
+const lookAgainMs = 100;
+
+/**
+ * Locks the next rows that may be published: those before which no earlier one of their aggregate waits for anything. An
+ * aggregate that is held up is left out of the next looks for a moment, so that it does not keep the others from being found.
+ */
+export async function claimInOrder(
+  transaction: Transaction,
+  limits: ClaimLimits,
+  heldUp: HeldUp,
+  afterFailed: 'block' | 'skip',
+): Promise<readonly RowInOrder[]> {
+  const now = performance.now();
+  for (const [aggregate, until] of heldUp) if (until <= now) heldUp.delete(aggregate);
+  for (;;) {
+    const exceptAggregates = [...heldUp.keys()];
+    const rows = new Map((await claimRowsInOrder(transaction, limits, exceptAggregates)).map((row) => [row.id, row]));
+    if (rows.size === 0) return [];
+    const places = await readOrder(transaction, [...rows.keys()], {
+      cutOverAt: limits.from,
+      exceptAggregates,
+      afterFailed,
+    });
+    const stopped = new Map<string, number>();
+    const ready: RowInOrder[] = [];
+    for (const { id, aggregate } of places) {
+      const row = rows.get(id); // none: it is failed, or another relay has it
+      if (row === undefined || row.waitMs > 0 || limits.exceptTypes.includes(row.type))
+        stopped.set(aggregate, now + lookAgainMs);
+      else if (limits.isFirstTry && row.attempts > 0 && !stopped.has(aggregate)) stopped.set(aggregate, now); // its turn is the next one
+      const until = stopped.get(aggregate);
+      if (row !== undefined && until !== undefined) heldUp.set(aggregate, until);
+      else if (row !== undefined) ready.push(row);
+    }
+    if (ready.length > 0 || rows.size < limits.batchSize) return ready;
+  }
+}
+
+/** The first row of each aggregate. */
+export function headsOf(rows: readonly RowInOrder[]): readonly RowInOrder[] {
+  const seen = new Set<string>();
+  return rows.filter(({ aggregate }) => !seen.has(aggregate) && seen.add(aggregate));
+}
+
+/** Publishes the first message of each aggregate together, then the second of those whose first one was sent, and so on. */
+export async function publishInOrder(
+  rows: readonly RowInOrder[],
+  publish: (heads: readonly RowInOrder[]) => Promise<BatchResult>,
+  limitMs: number,
+): Promise<BatchResult> {
+  const endsAt = performance.now() + limitMs;
+  const results: BatchResult[] = [];
+  let waiting = rows;
+  do {
+    const heads = headsOf(waiting);
+    const result = await publish(heads);
+    results.push(result);
+    const sent = new Set(result.sent);
+    const goOn = new Set(heads.filter((head) => sent.has(head)).map(({ aggregate }) => aggregate));
+    waiting = waiting.filter((row) => goOn.has(row.aggregate) && !sent.has(row));
+  } while (waiting.length > 0 && results[results.length - 1]?.down.length === 0 && performance.now() < endsAt);
+  const down = results.flatMap((result) => result.down);
+  return {
+    sent: results.flatMap((result) => result.sent),
+    faulty: results.flatMap((result) => result.faulty),
+    full: results.flatMap((result) => result.full ?? []),
+    unknown: results.flatMap((result) => result.unknown),
+    answered: [...new Set(results.flatMap((result) => result.answered))].filter(
+      (broker) => !down.some((one) => one.broker === broker),
+    ),
+    down,
+    heldBack: waiting.length,
+  };
+}
+
+export const ordering = { claim: claimInOrder, headsOf, publish: publishInOrder };

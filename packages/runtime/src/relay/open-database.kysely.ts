@@ -1,0 +1,14 @@
+import { Kysely, PostgresDialect } from 'kysely';
+import { Pool } from 'pg';
+import type { Database } from '../database.kysely.js';
+import type { OpenDatabase } from './process.js';
+
+/** The relay works in one transaction at a time. */
+export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
+  const pool = new Pool({ connectionString: url, max: 1 });
+  // A connection that is lost is made anew; what was under way on it says so by itself.
+  pool.on('error', (): undefined => undefined);
+  pool.on('connect', (client) => client.on('error', (): undefined => undefined));
+  const database = new Kysely<unknown>({ dialect: new PostgresDialect({ pool }) });
+  return Promise.resolve({ database, close: () => database.destroy() });
+}

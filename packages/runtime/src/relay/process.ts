@@ -1,0 +1,75 @@
+import { once } from 'events';
+import { explain } from './fault.js';
+import { jsonLog, logConsole } from './log.js';
+import type { LogFields } from './log.js';
+import type { RelayMetrics } from './metrics.js';
+import { serveMonitoring } from './monitoring.js';
+import { partsOf } from './optional-parts.js';
+import type { RelayOptions } from './options.js';
+import { reasonOf } from './publisher.js';
+import type { Publisher } from './publisher.js';
+import type { Relay } from './relay.js';
+
+/** A connection that belongs to the relay alone. */
+export interface OpenDatabase<Database> {
+  readonly database: Database;
+  readonly close: () => Promise<void>;
+}
+
+/** What a process of the relay consists of. */
+export interface RelayProcess {
+  readonly relay: Relay;
+  readonly publishers: readonly Publisher[];
+  readonly metrics: RelayMetrics;
+  /** Closes the database, and what else the process has opened for it. */
+  readonly close: () => Promise<unknown>;
+}
+
+/** Runs the relay until it ends by its time limit or by a signal, then ends the process: 0, or 1 after a fault. */
+export function runProcess(
+  readOptions: () => RelayOptions,
+  create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>,
+): void {
+  logConsole();
+  process.on('uncaughtException', (error: unknown) => {
+    end(error, { stack: error instanceof Error ? error.stack : undefined });
+  });
+  run(readOptions, create).then(() => process.exit(0), end);
+}
+
+function end(error: unknown, fields: LogFields = {}): never {
+  jsonLog('error', 'ended', { ...explain(error), ...fields });
+  process.exit(1);
+}
+
+async function run(
+  readOptions: () => RelayOptions,
+  create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>,
+): Promise<void> {
+  const options = readOptions();
+  const { relay, publishers, metrics, close } = await create(options);
+  const server = serveMonitoring(options.monitoringPort, relay, metrics);
+  if (server !== null) {
+    await once(server, 'listening').catch((error: unknown) => {
+      throw new Error(
+        `No metrics on port ${options.monitoringPort}: ${reasonOf(error)}. Give each relay of a machine its own OUTBOX_MONITORING_PORT, or 0 for none.`,
+      );
+    });
+  }
+  const endListening =
+    options.listenUrl === '' ? null : partsOf(options).listen?.(options.listenUrl, () => relay.wake());
+  const stop = (): void => {
+    setTimeout(() => {
+      jsonLog('error', 'stop-timeout', { milliseconds: options.stopTimeoutMs });
+      process.exit(1);
+    }, options.stopTimeoutMs).unref();
+    void relay.stop();
+  };
+  process.once('SIGTERM', stop);
+  process.once('SIGINT', stop);
+  await relay.start();
+  server?.close();
+  await endListening?.();
+  await Promise.all(publishers.map((publisher) => publisher.close()));
+  await close();
+}

@@ -1,0 +1,88 @@
+import { PublishBatchCommand, PublishCommand, SNSClient } from '@aws-sdk/client-sns';
+import type { PublishBatchRequestEntry, SNSClientConfig } from '@aws-sdk/client-sns';
+import type { CapturedRoute } from '../delivery.js';
+import type { Route } from '../route-types.js';
+import { batchLimits, inTime, toAwsFault, toBatchAnswer, toUnconfirmedFault } from './aws-answers.js';
+import { isFifo, toAwsEntry, toCapturedAwsEntry } from './aws-entry.js';
+import { bytesOf, optionsOf } from './captured.js';
+import { Gathering } from './gathering.js';
+import type { Answer, Outgoing } from './gathering.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
+
+interface Sending extends Outgoing {
+  readonly entry: PublishBatchRequestEntry & { readonly Id: string };
+}
+
+/** Publishes to topics of Amazon SNS, up to ten messages by one request. A FIFO topic takes each event once within five minutes. */
+export class SnsPublisher implements Publisher {
+  private readonly client: SNSClient;
+  private readonly gathering = new Gathering<Sending>({
+    limits: batchLimits,
+    isOrdered: ({ destination }) => isFifo(destination),
+    send: (items) => this.send(items),
+  });
+
+  /** What the service gives to its own client, if anything: region and credentials are in the environment. */
+  constructor(config: SNSClientConfig = {}) {
+    this.client = new SNSClient({ maxAttempts: 2, ...config });
+  }
+
+  brokerOf(route: Route): string | null {
+    return route.transport === 'sns' ? 'sns' : null;
+  }
+
+  async publish(route: Route, message: OutboxMessage): Promise<void> {
+    if (route.transport !== 'sns') throw new Error(`'${message.type}' does not go to SNS`);
+    const entry = {
+      ...toAwsEntry(route.topicArn, route, message),
+      Message: message.payload,
+      ...(route.subject === undefined ? {} : { Subject: route.subject }),
+    };
+    await this.gathering.add({ destination: route.topicArn, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'sns' ? 'sns' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination } = message.delivery;
+    const { target } = optionsOf(message.delivery);
+    const body = bytesOf(message);
+    const entry = { ...toCapturedAwsEntry(message), Message: body.toString() };
+    if (target !== 'TargetArn' && target !== 'PhoneNumber')
+      return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
+    // A batch can go only to a topic.
+    const answer = await this.client
+      .send(new PublishCommand({ ...entry, [target]: destination }), inTime())
+      .catch((error: unknown) => {
+        throw toAwsFault(error);
+      });
+    if (answer.MessageId === undefined) throw toUnconfirmedFault();
+  }
+
+  /** Each request finds a connection that works by itself. */
+  reset(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  close(): Promise<void> {
+    this.client.destroy();
+    return Promise.resolve();
+  }
+
+  private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
+    try {
+      const answer = await this.client.send(
+        new PublishBatchCommand({
+          TopicArn: items[0]?.destination,
+          PublishBatchRequestEntries: items.map(({ entry }) => entry),
+        }),
+        inTime(),
+      );
+      return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
+    } catch (error) {
+      throw toAwsFault(error);
+    }
+  }
+}

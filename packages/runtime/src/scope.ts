@@ -1,0 +1,432 @@
+import { AsyncLocalStorage } from 'async_hooks';
+import { isConflict, repeat } from './conflicts.js';
+import type { CapturedRoute } from './delivery.js';
+import { processWide } from './process-wide.js';
+import { insertRows } from './rows.js';
+import { reportUnstored } from './scope-reports.js';
+import { ScopeTransaction } from './scope-transaction.js';
+import { notConfirmed } from './send-notes.js';
+import type { OutboxRow } from './types.js';
+
+/** How the code treated a publish: it awaited it, awaited it and caught its error, or did not wait. */
+export type SendMode = 'awaited' | 'caught' | 'unawaited';
+
+export interface ScopeOptions {
+  /** At `dual-publish` a message is stored and also sent after the commit. At `outbox-only` the relay alone sends it. */
+  readonly stage: 'dual-publish' | 'outbox-only';
+  /** The events that the work may publish. */
+  readonly events: readonly CapturedRoute[];
+  /** For all events, or by type. Only an `awaited` send (the default) passes its error on; the others log it. */
+  readonly send?: SendMode | Readonly<Record<string, SendMode>>;
+  /** Gives each query a savepoint, for work that catches a database error and goes on. */
+  readonly savepoints?: boolean;
+  /** For MySQL, where reads would otherwise see the database as the first one did. A scope inside another has that one's level. */
+  readonly isolation?: 'read-committed';
+  /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
+  readonly retry?: boolean;
+  /** With a joined pool: how long the work may send no statement before the scope commits early. The default is 5 s. */
+  readonly idleMs?: number;
+  /** With a joined pool: if the work throws, what it has written and published so far commits before the error is thrown on. */
+  readonly keep?: boolean;
+  /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
+  readonly inbox?: 'recorded' | 'unrecorded';
+  /** Set by `withInbox`. */
+  readonly record?: 'before' | 'last';
+}
+
+/** A send or another call that waits for the commit. */
+export interface Deferred {
+  /** Empty for a call that is not stored. */
+  readonly rows: readonly OutboxRow[];
+  readonly mode: SendMode;
+  readonly frame: Frame;
+  /** Whether `run` calls `onSent` if the send succeeds. */
+  readonly reportsSend?: boolean;
+  run(onSent?: () => void): unknown;
+}
+
+/** What tells an event's own id from one that was copied into it. All are in lower case. */
+export interface EventIds {
+  /** Of the messages that the scope's inboxes process. */
+  readonly received: Set<string>;
+  /** From `integrationEvent`, in this scope. */
+  readonly made: Set<string>;
+  /** The application's own, in the headers and in the bodies of the messages so far. */
+  readonly inHeaders: Set<string>;
+  readonly inBodies: Set<string>;
+}
+
+/** The transaction of a scope whose queries join at the pool. */
+export interface Joined {
+  readonly hasBegun: boolean;
+  /** Whether a transaction that the work has opened is part of it right now. */
+  readonly hasNested: boolean;
+  /** Whether a statement is running, or a borrower is waiting for the connection. */
+  readonly isBusy: boolean;
+  /** Stores the messages, commits and sends. */
+  commit(): Promise<void>;
+  /** Like `commit`, but the next write begins a new transaction. Does nothing inside a transaction of the code's own. */
+  commitSoFar(): Promise<void>;
+  /** Never rejects. */
+  rollBack(): Promise<void>;
+  /** Whether a rollback leaves nothing of the work. */
+  readonly isSharing: boolean;
+  /** Rolls back, and goes on refusing the work's statements. */
+  abandon(): Promise<void>;
+}
+
+/** An inbox record in a joined scope's transaction. */
+export interface RecordedDelivery {
+  readonly id: string;
+  readonly consumer: string;
+  /** Whether the open transaction has the record. */
+  isHeld: boolean;
+  /** Its work has thrown, so it is not recorded, whatever else commits. */
+  hasFailed: boolean;
+  /** A copy of the message was processed between two commits of the work. */
+  isOvertaken: boolean;
+  /** Begins the scope's next transaction with it. Fails the scope if it is overtaken. */
+  resume(): Promise<void>;
+  /** Writes it by itself. */
+  recordAgain(): Promise<unknown>;
+}
+
+/** The state of one outermost `withOutbox` or `withInbox`. */
+export interface Scope {
+  readonly options: ScopeOptions;
+  /** The transaction of `enlist`ed queries. It also counts the writes of a joined pool. */
+  readonly transaction: ScopeTransaction;
+  joined: Joined | null;
+  readonly deliveries: RecordedDelivery[];
+  /** The longest that one of its levels asks for. */
+  idleMs?: number;
+  hasCommittedEarly: boolean;
+  /** Set once it has committed a part of its work, which must not run twice. */
+  isUnrepeatable?: boolean;
+  /** True while an inbox writes its record through the ORM. */
+  isRecording?: boolean;
+  readonly pending: Set<Promise<unknown>>;
+  readonly eventIds: EventIds;
+  deferred: Deferred[];
+  /** The first failure that forbids the commit, even if the work has caught it. */
+  failure: { readonly error: unknown } | null;
+  isOpen: boolean;
+}
+
+/** A level of a scope: the work of a `withOutbox`, or what runs during one query, such as a nested transaction. */
+export interface Frame {
+  readonly scope: Scope;
+  readonly options: ScopeOptions;
+  readonly parent: Frame | null;
+  /** The queries of a level take turns on the one connection. */
+  readonly queue: Queue;
+}
+
+export interface Queue {
+  last: Promise<unknown>;
+  /** Set when the level has ended. Queries that it left behind take their turns there. */
+  successor?: Queue;
+}
+
+export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
+
+/** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
+export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = processWide(
+  'joins',
+  { isActive: false },
+);
+
+/** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
+export const runtime: Record<string, unknown> = processWide('runtime', {
+  waitFor,
+  afterCommit,
+  eventIds: () => openFrame()?.scope.eventIds,
+});
+
+/** One for the process, so that with several services in it a library finds the one whose scope is running. */
+const runtimesKey = Symbol.for('outboxify.runtime.v1');
+const shared = globalThis as unknown as { [runtimesKey]?: AsyncLocalStorage<object> };
+const runtimes = (shared[runtimesKey] ??= new AsyncLocalStorage<object>());
+
+export function runIn<T>(frame: Frame, work: () => T): T {
+  return runtimes.run(runtime, () => frames.run(frame, work));
+}
+
+/** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
+export function outside<T>(call: () => T): T {
+  return frames.run(undefined as unknown as Frame, call);
+}
+
+/** Returns a callback that runs in the caller's scope, or in none, whoever calls it. */
+export function bindToScope<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
+  const frame = frames.getStore();
+  return function (this: unknown, ...args) {
+    const call = (): void => callback.apply(this, args);
+    return frame === undefined ? outside(call) : runIn(frame, call);
+  };
+}
+
+/** Returns the caller's frame. Work that outlives its scope has none. */
+export function openFrame(): Frame | null {
+  const frame = frames.getStore();
+  return frame?.scope.isOpen === true ? frame : null;
+}
+
+/**
+ * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
+ * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
+ */
+export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+  const outer = openFrame();
+  if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
+  let scope: Scope;
+  const attempt = (): Promise<T> =>
+    runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
+  return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
+}
+
+/** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
+const abandoned = new WeakSet<Scope>();
+
+function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
+  const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
+  const scope: Scope = {
+    options,
+    transaction,
+    joined: null,
+    deliveries: [],
+    hasCommittedEarly: false,
+    pending: new Set(),
+    eventIds,
+    deferred: [],
+    failure: null,
+    isOpen: true,
+  };
+  if (options.idleMs !== undefined) scope.idleMs = options.idleMs;
+  return scope;
+}
+
+/** Runs an outermost scope and ends its transaction, which may have begun. */
+export function runScope<T>(options: ScopeOptions, work: () => Promise<T>, transaction: ScopeTransaction): Promise<T> {
+  return runOutermost(createScope(options, transaction), work);
+}
+
+async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T> {
+  const { options, transaction } = scope;
+  let result: T;
+  try {
+    try {
+      result = await runIn({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
+    } catch (error) {
+      await joins.afterError?.(scope);
+      if (options.keep === true) await settle(scope).then(() => keepWork(scope, error));
+      throw error;
+    } finally {
+      if (scope.pending.size > 0) await settle(scope);
+    }
+    if (scope.joined !== null && !transaction.hasBegun) {
+      await scope.joined.commit();
+      return result;
+    }
+    scope.isOpen = false;
+    if (scope.failure !== null) throw scope.failure.error;
+    await transaction.commit(async (handle) => {
+      // After a failed statement PostgreSQL answers COMMIT with a rollback and no error. Any other statement reports it.
+      if (scope.deferred.every(({ rows }) => rows.length === 0)) await transaction.savepoint();
+      await storeAll(handle, scope.deferred);
+    });
+  } catch (error) {
+    if (
+      options.retry === true &&
+      scope.isUnrepeatable !== true &&
+      scope.joined?.isSharing === true &&
+      (isConflict(error) || isConflict(scope.failure?.error))
+    ) {
+      abandoned.add(scope);
+      fail(scope, error);
+      await scope.joined.abandon();
+      throw error;
+    }
+    scope.isOpen = false;
+    await transaction.rollBack();
+    await scope.joined?.rollBack();
+    throw error;
+  }
+  await scope.joined?.rollBack();
+  await sendAll(scope, scope.deferred, transaction.hasBegun ? (ids) => transaction.noteSent(ids) : null);
+  return result;
+}
+
+async function settle({ pending }: Scope): Promise<void> {
+  while (pending.size > 0) await Promise.allSettled(Array.from(pending));
+}
+
+/** Commits after an error of the work, which is the one that its caller has to get. A deadlock is the transaction's own fault. */
+async function keepWork(scope: Scope, cause: unknown): Promise<void> {
+  if (scope.failure === null && !isConflict(cause))
+    await commitScope(scope).catch((error: unknown) =>
+      console.error('outbox: the commit or a send after an error of the work failed.', error),
+    );
+}
+
+async function commitScope(scope: Scope): Promise<void> {
+  scope.isUnrepeatable = true;
+  if (scope.joined !== null) await scope.joined.commitSoFar();
+  else if (!scope.transaction.hasBegun) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
+}
+
+/**
+ * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
+ * a call in between, such as a payment, holds no locks. Outside a scope it does nothing.
+ */
+export async function commitSoFar(): Promise<void> {
+  const frame = openFrame();
+  if (frame !== null) await commitScope(frame.scope);
+}
+
+export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
+  const rows = deferred.flatMap(rowsOf);
+  if (rows.length > 0) await insertRows(handle, rows);
+}
+
+/** Notes on stored rows that their messages are sent, without waiting. */
+type NoteSent = (ids: readonly string[]) => void;
+
+/** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
+export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  const { inbox } = scope.options;
+  const isStored = noteSent !== null;
+  if (!isStored)
+    reportUnstored(
+      nameOf(scope),
+      scope.hasCommittedEarly ? 'early-commit' : 'no-write',
+      deferred.flatMap(({ rows }) => rows).length,
+    );
+  else if (deferred.some(({ rows }) => rows.length > 0)) joins.afterStore?.();
+  const isRelayed = ({ rows, frame }: Deferred): boolean =>
+    isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
+  // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
+  const isSettled = ({ rows, mode }: Deferred): boolean =>
+    mode === 'awaited' &&
+    isStored &&
+    inbox !== undefined &&
+    (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
+  const due = deferred.filter((each) => !isRelayed(each));
+  await runAll(
+    due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)),
+    noteSent,
+  );
+}
+
+/** Names a scope in logs and metrics. */
+export function nameOf({ options, deliveries }: Scope): string {
+  return options.events[0]?.type ?? deliveries[0]?.consumer ?? 'unnamed';
+}
+
+/** Forbids the commit, even if the work catches the error. Returns the error. */
+export function fail(scope: Scope, error: unknown): unknown {
+  scope.failure ??= { error };
+  return error;
+}
+
+/** A row whose send will be noted says so from the start: after a crash, the cut-over then knows that it was not sent. */
+function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {
+  return reportsSend === true && frame.options.stage === 'dual-publish'
+    ? rows.map((row) => ({ ...row, note: notConfirmed }))
+    : rows;
+}
+
+function joinedOptions(outer: ScopeOptions, inner: ScopeOptions): ScopeOptions {
+  return { ...inner, savepoints: inner.savepoints === true || outer.savepoints === true };
+}
+
+/** A level that keeps its work has to outlast the errors of those inside it, or it could not record them. */
+function isKept(frame: Frame | null): boolean {
+  return frame !== null && (frame.options.keep === true || isKept(frame.parent));
+}
+
+/** If an inner scope fails after a write that is not kept, the outer one cannot commit: that write would lack its event. */
+async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
+  const { scope } = frame;
+  const { writes } = scope.transaction;
+  if (frame.options.idleMs !== undefined) scope.idleMs = Math.max(scope.idleMs ?? 0, frame.options.idleMs);
+  try {
+    return await track(scope, runIn(frame, work));
+  } catch (error) {
+    if (isKept(frame) && !scope.transaction.hasBegun && joins.isActive && !isConflict(error)) {
+      // A rollback of the outermost level must not take this work along.
+      if (frame.options.keep === true && scope.options.keep !== true) await keepWork(scope, error);
+      throw error;
+    }
+    discard(frame);
+    if (scope.transaction.writes > writes) scope.failure ??= { error };
+    throw error;
+  }
+}
+
+/** A failed send does not stop the later ones: their writes are committed, too. */
+async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  const errors: unknown[] = [];
+  const sent: string[] = [];
+  let isOver = false;
+  for (const each of deferred) {
+    const onSent = (): void => {
+      for (const { id } of each.rows) sent.push(id);
+      if (isOver) noteSent?.(sent.splice(0));
+    };
+    const isNoted = noteSent !== null && each.reportsSend === true;
+    const running = (async () => await each.run(isNoted ? onSent : undefined))().catch((error: unknown) => {
+      if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
+      else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    });
+    if (each.mode !== 'unawaited') await running;
+  }
+  isOver = true;
+  if (sent.length > 0) {
+    noteSent?.(sent.splice(0));
+    // A pool hands out a free connection on the next tick, and none once the caller has closed it.
+    await new Promise<void>((resolve) => process.nextTick(resolve));
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Keeps the scope open until a promise has settled. */
+export function track<T>(scope: Scope, promise: Promise<T>): Promise<T> {
+  const forget = (): boolean => scope.pending.delete(promise);
+  scope.pending.add(promise);
+  promise.then(forget, forget);
+  return promise;
+}
+
+/** Forgets what was deferred in a frame that has failed. */
+export function discard(frame: Frame): void {
+  const isBelow = (each: Frame | null): boolean => each !== null && (each === frame || isBelow(each.parent));
+  frame.scope.deferred = frame.scope.deferred.filter((each) => !isBelow(each.frame));
+}
+
+/**
+ * Makes the scope wait for work that its caller does not await: a promise, or each call of a callback, such as that of
+ * `forEach`. If that work fails, the scope rolls back.
+ */
+export function waitFor<T>(work: T): T {
+  const scope = openFrame()?.scope;
+  if (scope === undefined) return work;
+  if (typeof work === 'function' && Reflect.get(work, 'then') === undefined) {
+    return function (this: unknown, ...args: unknown[]): unknown {
+      return waitFor<unknown>(Reflect.apply(work, this, args));
+    } as unknown as T;
+  }
+  const watched = Promise.resolve(work).catch((error: unknown) => {
+    scope.failure ??= { error };
+  });
+  void track(scope, watched);
+  return work;
+}
+
+/** Runs a call after the commit, in order with the messages, and not at all after a rollback. Outside a scope it runs at once. */
+export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
+  const frame = openFrame();
+  if (frame === null) return call();
+  frame.scope.deferred.push({ rows: [], mode, frame, run: () => call() });
+  return undefined;
+}

@@ -1,0 +1,61 @@
+import { AsyncResource } from 'async_hooks';
+import { replaceNote } from './note-rows.js';
+import { processWide } from './process-wide.js';
+
+/** What `last_error` says of a row at dual-publish. `outboxify ops cut-over` closes the sent ones and leaves the others to the relay. */
+export const notConfirmed = 'legacy publish: not confirmed';
+const sent = 'legacy publish: sent';
+
+/** Runs work in a transaction of its own. */
+type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>) => PromiseLike<unknown>;
+
+const batchSize = 500;
+const warningPauseMs = 60_000;
+
+/** The ids that wait, for each database whose notes are being written. */
+const queues = new Map<object, string[]>();
+const writers = processWide('noteWriters', new Set<Promise<void>>());
+let warnedAt = -Infinity;
+
+/** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
+const noRequest = new AsyncResource('OutboxNotes');
+
+/**
+ * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
+ * database. A note that is lost has the relay deliver that event a second time.
+ */
+export function noteSent(database: object, ids: readonly string[], transact: Transact): void {
+  const queue = queues.get(database) ?? [];
+  for (const id of ids) queue.push(id);
+  if (queues.has(database) || queue.length === 0) return;
+  queues.set(database, queue);
+  const writer: Promise<void> = noRequest
+    .runInAsyncScope(() => write(database, queue, transact))
+    .then((): void => void writers.delete(writer));
+  writers.add(writer);
+}
+
+/** Resolves when the notes so far are written. A script awaits it before it closes the database. */
+export async function flushSendNotes(): Promise<void> {
+  while (writers.size > 0) await Promise.all(Array.from(writers));
+}
+
+async function write(database: object, queue: string[], transact: Transact): Promise<void> {
+  while (queue.length > 0) {
+    const ids = queue.splice(0, batchSize);
+    try {
+      await transact((transaction) => replaceNote(transaction, ids, notConfirmed, sent));
+    } catch (error) {
+      warn(error);
+    }
+  }
+  queues.delete(database);
+}
+
+function warn(error: unknown): void {
+  if (Date.now() - warnedAt < warningPauseMs) return;
+  warnedAt = Date.now();
+  console.warn(
+    `outbox: a send could not be noted on its row, so the relay will send that event again. ${String(error)}`,
+  );
+}

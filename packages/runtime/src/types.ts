@@ -1,0 +1,23 @@
+/// <reference lib="es2020" />
+/** What a statement gives back. */
+export interface Result<Row> {
+  readonly rows: readonly Row[];
+  /** Rows that the statement changed. */
+  readonly affected: number;
+}
+
+/** One event as a row of the outbox. */
+export interface OutboxRow {
+  readonly id: string;
+  readonly aggregateType: string;
+  readonly aggregateId: string;
+  readonly type: string;
+  /** JSON text. */
+  readonly payload: string;
+  /** The trace context. If it is missing, the row gets that of the insert. */
+  readonly traceparent?: string | null;
+  /** JSON text of a `Delivery`. A row without one goes where its route says. */
+  readonly delivery?: string;
+  /** For `last_error`: says that the legacy publish will note its send. */
+  readonly note?: string;
+}

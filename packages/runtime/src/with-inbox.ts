@@ -1,0 +1,185 @@
+import { isCopyAtOnce, repeat } from './conflicts.js';
+import type { Transaction } from './database.js';
+import { driver } from './driver.js';
+import { inOwnTurn } from './enlist.js';
+import { countDelivery } from './inbox-metrics.js';
+import { messageIdOf } from './message-id.js';
+import { recordDelivery } from './rows.js';
+import { ScopeTransaction } from './scope-transaction.js';
+import { afterCommit, frames, openFrame, runScope, runtime, withOutbox } from './scope.js';
+import type { RecordedDelivery, ScopeOptions } from './scope.js';
+
+export interface InboxOptions {
+  /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
+  readonly consumer: string;
+  /** What the subscriber was given. A message without an id is always a first delivery. */
+  readonly message: unknown;
+  /** Returns what the work writes to, or a promise of it: a pool, a client, a repository or a model. */
+  readonly database: () => unknown;
+  /** Recorded for people who read the table. */
+  readonly type?: string;
+  /** Gives each query a savepoint, for work that catches a database error and goes on. */
+  readonly savepoints?: boolean;
+  /** For MySQL, where reads would otherwise see the database as the first one did. */
+  readonly isolation?: 'read-committed';
+  /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
+  readonly retry?: boolean;
+  /** With a joined pool: how long the work may send no statement before it commits early. The default is 5 s. */
+  readonly idleMs?: number;
+  /** With a joined pool: if the work throws, what it has written and published so far commits without the record, so a redelivery runs all of it again. */
+  readonly keep?: boolean;
+  /**
+   * `before` commits the record before the work, which then runs at most once: for effects outside the database, such as mail.
+   * `last` is for work that calls `commitSoFar`: what follows the last such call runs once, and a copy can repeat what precedes it.
+   */
+  readonly record?: 'before' | 'last';
+  /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
+  readonly onDuplicate?: () => unknown;
+}
+
+/**
+ * Runs `work` once for each message: its writes commit together with the record of the delivery. For a
+ * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
+ */
+export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
+  const scope: ScopeOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
+  const id = messageIdOf(options.message);
+  if (id === null) return withOutbox(scope, work);
+  let recorded: RecordedDelivery | undefined;
+  const run = async (): Promise<T> => {
+    const open = openFrame()?.scope;
+    open?.eventIds.received.add(id);
+    recorded = open?.deliveries.find((each) => each.id === id && each.consumer === options.consumer && !each.hasFailed);
+    try {
+      return await work();
+    } catch (error) {
+      if (recorded !== undefined) recorded.hasFailed = true;
+      throw error;
+    }
+  };
+  const delivery = { id, options, owner: (await ownerOf(options)).owner };
+  if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, run));
+  if (options.record !== 'before' && mayBeJoined(delivery)) {
+    const { isFirst, result } = await withOutbox({ ...scope, inbox: 'recorded' }, async () => {
+      const answer = await recordThroughPool(delivery);
+      return { isFirst: answer, result: answer === true ? await run() : undefined };
+    }).catch((error: unknown) => {
+      if (recorded?.isOvertaken !== true) throw error;
+      countDelivery(options.consumer, false);
+      return { isFirst: false, result: undefined as T | undefined };
+    });
+    if (isFirst === false) await options.onDuplicate?.();
+    if (isFirst !== null) return result;
+    unjoined.add(delivery.owner);
+  }
+  const { transaction, isFirst } = await frames.exit(() => beginWith(delivery));
+  if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
+  await transaction.commit(() => Promise.resolve());
+  if (isFirst) return withOutbox(scope, run);
+  await options.onDuplicate?.();
+  return undefined;
+}
+
+interface Delivery {
+  readonly id: string;
+  readonly options: InboxOptions;
+  /** The connection pool. */
+  readonly owner: object;
+}
+
+/** An older `rows` file takes no type. */
+const recordWithType: (transaction: Transaction, id: string, consumer: string, type?: string) => Promise<boolean> =
+  recordDelivery;
+
+async function record(
+  { id, options: { consumer, type }, owner }: Delivery,
+  transaction: ScopeTransaction,
+): Promise<boolean> {
+  const { handle } = await transaction.open(owner);
+  const isFirst = await recordWithType(handle, id, consumer, type?.slice(0, 255));
+  countDelivery(consumer, isFirst);
+  return isFirst;
+}
+
+/** Begins a transaction whose first statement records the delivery. */
+function beginWith(delivery: Delivery): Promise<{ readonly transaction: ScopeTransaction; readonly isFirst: boolean }> {
+  return repeat(async () => {
+    const transaction = new ScopeTransaction(delivery.options.isolation);
+    try {
+      return { transaction, isFirst: await record(delivery, transaction) };
+    } catch (error) {
+      await transaction.rollBack();
+      throw error;
+    }
+  }, isCopyAtOnce);
+}
+
+/** What `joinPool` adds to the run time. It resolves to null, with nothing written, if the pool does not join the scope. */
+type RecordInScope = (delivery: object, record: (handle: Transaction) => Promise<boolean>) => Promise<boolean | null>;
+
+/** Pools that are not joined, in a process that has joined another one. */
+const unjoined = new WeakSet<object>();
+
+function mayBeJoined({ owner }: Delivery): boolean {
+  return runtime['recordInScope'] !== undefined && !unjoined.has(owner);
+}
+
+async function recordThroughPool({ id, options: { consumer, type }, owner }: Delivery): Promise<boolean | null> {
+  const recordInScope = runtime['recordInScope'] as RecordInScope;
+  const isFirst = await recordInScope({ id, consumer, owner }, (handle) =>
+    recordWithType(handle, id, consumer, type?.slice(0, 255)),
+  );
+  if (isFirst !== null) countDelivery(consumer, isFirst);
+  return isFirst;
+}
+
+/** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit the record. */
+async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
+  const { consumer, onDuplicate } = delivery.options;
+  // The record of a failed attempt is still in the transaction, and would make this one pass for a duplicate.
+  const failed = openFrame()?.scope.deliveries.find(
+    (each) => each.id === delivery.id && each.consumer === consumer && each.hasFailed && each.isHeld,
+  );
+  if (failed !== undefined) {
+    failed.hasFailed = false;
+    return work();
+  }
+  const throughPool = mayBeJoined(delivery) ? await recordThroughPool(delivery) : null;
+  const isFirst =
+    throughPool ??
+    (await inOwnTurn(async (transaction) => {
+      // This write is counted already.
+      const isBegunOnPool = !transaction.hasBegun && transaction.writes > 1;
+      if (isBegunOnPool || !transaction.accepts(delivery.owner))
+        throw new Error(
+          `The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`,
+        );
+      return record(delivery, transaction);
+    }));
+  if (isFirst) return work();
+  if (onDuplicate !== undefined) afterCommit(onDuplicate);
+  return undefined;
+}
+
+/** Returns the pool in a box, and awaits only what is not the ORM's: some of its objects are thenable. */
+async function ownerOf({ consumer, database }: InboxOptions): Promise<{ readonly owner: object }> {
+  const given = database();
+  const owner = poolOf(given) ?? (given instanceof Promise || !isRoot(given) ? poolOf(await given) : null);
+  if (owner !== null) return { owner };
+  throw new TypeError(
+    `The inbox of '${consumer}' cannot begin a transaction on what 'database' returned. Return the pool, client, repository or model that the work writes to, not a transaction or a mock.`,
+  );
+}
+
+function isObject(value: unknown): value is object {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
+function isRoot(value: unknown): value is object {
+  return isObject(value) && driver.isRoot(value);
+}
+
+function poolOf(target: unknown): object | null {
+  if (driver.poolOf !== undefined) return isObject(target) ? driver.poolOf(target) : null;
+  return isRoot(target) ? driver.ownerOf({ target, steps: [] }) : null;
+}

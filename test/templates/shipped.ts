@@ -1,0 +1,8 @@
+import { globSync } from 'tinyglobby';
+
+/** The names of all TypeScript files that a Node service can get. */
+export const shippedNames = [
+  ...new Set(
+    ['packages/runtime/src', 'templates/outbox', 'templates/legacy'].flatMap((cwd) => globSync('**/*.ts', { cwd })),
+  ),
+];

@@ -1,0 +1,57 @@
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { outboxify } from '../cli/in-process.js';
+import { readTree } from '../codemods/harness.js';
+import { temporaryProject } from '../project.js';
+
+async function run(cwd, ...args) {
+  const { code, stdout, stderr } = await outboxify([...args, '--write'], { cwd });
+  expect(code, stdout + stderr).toBe(0);
+}
+
+async function runtimeOf(files) {
+  const cwd = temporaryProject(files);
+  cpSync('fixtures/apps/tickets', cwd, { recursive: true });
+  symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  await run(cwd, 'migration', 'outbox');
+  await run(cwd, 'migration', 'inbox');
+  await run(cwd, 'relay', '--transport', 'bullmq', '--force', 'test');
+  return Object.fromEntries(readTree(path.join(cwd, 'src/outbox/runtime')));
+}
+
+test('projects with other tables and formatters get the same run time, which is that of the library', async () => {
+  const usual = await runtimeOf({});
+  const tables = { outbox: 'events_out', inbox: 'events_in', columns: 'debezium', traceparent: true };
+  const other = await runtimeOf({
+    'outboxify.json': JSON.stringify({ schemaVersion: 1, tables }),
+    '.prettierrc': '{ "semi": false }',
+  });
+  expect(other).toEqual(usual);
+  const withoutPaths = (text) => text.replace(/from '\.[^']+'/g, '');
+  const library = new Set([...readTree('packages/runtime/src').values()].map(withoutPaths));
+  expect(Object.keys(usual).filter((name) => !library.has(withoutPaths(usual[name])))).toEqual(['current-settings.ts']);
+});
+
+test('update moves the name of a MongoDB database from an older run time into the settings', async () => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({ name: 'loans', dependencies: { mongodb: '6', bullmq: '5' } }),
+    'src/db.js': "const { MongoClient } = require('mongodb');\nexports.client = new MongoClient(process.env.URL);\n",
+  });
+  await run(cwd, 'migration', 'outbox');
+  const at = (name) => path.join(cwd, 'src/outbox', name);
+  const today = readFileSync(at('runtime/database.js'), 'utf8');
+  const older = (name) => today.replace(/client\.db\(.*?\)/, `client.db(${name})`);
+  const workspace = openWorkspace(cwd, { exclude: [] });
+  const service = { root: '.', outbox: 'src/outbox', runtime: 'src/outbox/runtime' };
+  const record = readGenerated(workspace, service);
+  record.files.set('runtime/database.js', older(''));
+  writeFileSync(at('.generated.json'), writeGenerated(workspace, service, record).after);
+  writeFileSync(at('runtime/database.js'), older("'library'"));
+  await run(cwd, 'update');
+  await run(cwd, 'update');
+  expect(readFileSync(at('runtime/database.js'), 'utf8')).toBe(today);
+  expect(readFileSync(at('runtime-settings.js'), 'utf8')).toContain("database: 'library'");
+});
