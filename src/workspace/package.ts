@@ -30,7 +30,8 @@ export const runtimeSources = 'packages/runtime/src';
 
 /** True if the Node run time has a file of this name, such as `relay/rows.js`, in either language. */
 export function isInLibrary(name: string): boolean {
-  return hasPackageFile(`${runtimeSources}/${name.replace(/\.js$/, '.ts')}`);
+  // A relay with a driver of its own has a second copy of `database`.
+  return hasPackageFile(`${runtimeSources}/${name.replace('relay/database.', 'database.').replace(/\.js$/, '.ts')}`);
 }
 
 /** Version of outboxify. */

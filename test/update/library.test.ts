@@ -30,6 +30,8 @@ test('projects with other tables and formatters get the same run time, which is 
     '.prettierrc': '{ "semi": false }',
   });
   expect(other).toEqual(usual);
+  expect(Object.keys(usual)).toContain('with-inbox.ts');
+  expect(Object.keys(usual)).not.toContain('enlist.ts');
   const withoutPaths = (text) => text.replace(/from '\.[^']+'/g, '');
   const library = new Set([...readTree('packages/runtime/src').values()].map(withoutPaths));
   expect(Object.keys(usual).filter((name) => !library.has(withoutPaths(usual[name])))).toEqual(['current-settings.ts']);

@@ -2,9 +2,12 @@ import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported } from './driver-types.js';
 import type { Query, Session } from './driver-types.js';
 import { driver } from './driver.js';
-import type { Savepoint, ScopeTransaction } from './scope-transaction.js';
-import { discard, fail, frames, joins, openFrame, runIn, runtime, track } from './scope.js';
-import type { Deferred, Frame, Queue, Scope } from './scope.js';
+import type { Savepoint } from './scope-transaction.js';
+import { drain, inOwnTurn, takeTurn } from './scope-turns.js';
+import { discard, fail, joins, openFrame, runtime } from './scope.js';
+import type { Deferred, Frame, Scope } from './scope.js';
+
+export { inOwnTurn };
 
 /**
  * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope, and
@@ -79,19 +82,6 @@ function runOutside(query: Query): unknown {
   return driver.executeOutside === undefined ? replay(query.target, query.steps) : driver.executeOutside(query);
 }
 
-/** Runs a write of the generated code between the queries of the current scope. If it fails, the scope cannot commit. */
-export function inOwnTurn<T>(write: (transaction: ScopeTransaction) => Promise<T>): Promise<T> {
-  const origin = openFrame();
-  if (origin === null) return Promise.reject(new Error('The scope has ended.'));
-  return takeTurn(origin, async ({ scope }) => {
-    if (scope.failure !== null) throw scope.failure.error;
-    scope.transaction.writes += 1;
-    return write(scope.transaction).catch((error: unknown) => {
-      throw fail(scope, error);
-    });
-  });
-}
-
 /** Returns the pool of a query, or null if the query runs as it is written. */
 function ownerIn(scope: Scope, query: Query): object | null {
   try {
@@ -107,24 +97,6 @@ function ownerIn(scope: Scope, query: Query): object | null {
   if (driver.kindOf(query) !== 'read')
     console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
   return null;
-}
-
-/** Runs `work` after the level's earlier queries. Queries that start during it, such as those of a hook, form a level below. */
-function takeTurn<T>(origin: Frame, work: (frame: Frame) => Promise<T>): Promise<T> {
-  const current = frames.getStore();
-  const frame = current?.scope === origin.scope ? current : origin;
-  let { queue } = frame;
-  while (queue.successor !== undefined) queue = queue.successor;
-  const inner: Frame = { ...frame, parent: frame, queue: { last: Promise.resolve() } };
-  const running = queue.last.then(() => runIn(inner, () => work(inner))).finally(() => drain(inner.queue, queue));
-  queue.last = running.catch((): undefined => undefined);
-  return track(frame.scope, running);
-}
-
-/** Waits for the queries of a level. With a successor, it also ends the level. */
-async function drain(queue: Queue, successor?: Queue): Promise<void> {
-  for (let last: unknown; last !== queue.last;) await (last = queue.last);
-  if (successor !== undefined) queue.successor = successor;
 }
 
 async function runInTransaction<T>(

@@ -1,11 +1,11 @@
 import { isCopyAtOnce, repeat } from './conflicts.js';
 import type { Transaction } from './database.js';
 import { driver } from './driver.js';
-import { inOwnTurn } from './enlist.js';
 import { countDelivery } from './inbox-metrics.js';
 import { messageIdOf } from './message-id.js';
 import { recordDelivery } from './rows.js';
 import { ScopeTransaction } from './scope-transaction.js';
+import { inOwnTurn } from './scope-turns.js';
 import { afterCommit, frames, openFrame, runScope, runtime, withOutbox } from './scope.js';
 import type { RecordedDelivery, ScopeOptions } from './scope.js';
 
