@@ -42,8 +42,8 @@ export function forOldTypeorm(template: string): string {
       "entity ?? propertyOf(target, 'manager')",
       "propertyOf((entity as { getRepository(): unknown } | null)?.getRepository() ?? target, 'manager')",
     )
-    .replace("'postgres', url, poolSize: 1", "'postgres', url, extra: { max: 1 }")
-    .replace('poolSize: 1', 'extra: { connectionLimit: 1 }')
+    .replace("'postgres', url, poolSize: 2", "'postgres', url, extra: { max: 2 }")
+    .replace('poolSize: 2', 'extra: { connectionLimit: 2 }')
     .replace('database.destroy()', 'database.close()');
 }
 

@@ -69,12 +69,11 @@ export function renderTests(
   return inLanguage(files, isImported ? { ...style, language: 'esm' } : style);
 }
 
-/** How a relay by itself opens the database, with a second connection: with just one, a test would wait for itself where the code leaves the transaction. */
+/** The tests open the database as a standalone relay does. */
 function forTests(text: string): string {
   return text
     .replace(/import type \{ OpenDatabase \}.*\n/, '')
     .replace('OpenDatabase<Database>', '{ readonly database: Database; close(): Promise<unknown> }')
-    .replace(/\b(poolSize|max|connectionLimit): 1\b/, '$1: 2')
     .replace(/\/\*\* The relay .*/, '/** The database of the tests. */')
     .replace(/(from ['"])\.\.\/database/, '$1./database');
 }

@@ -32,6 +32,11 @@ export class Frontier {
     this.isWhole = this.beganAt >= this.wholeAt;
   }
 
+  /** Makes the next look begin at the start, because the rows of the last one were given back. */
+  rewind(): void {
+    this.wholeAt = 0;
+  }
+
   get from(): Date {
     return this.isWhole ? this.start : new Date(Math.max(this.start.getTime(), this.reachedAt));
   }

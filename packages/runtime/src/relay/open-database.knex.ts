@@ -5,13 +5,13 @@ import type { OpenDatabase } from './process.js';
 /** Knex prints what it also throws: the relay logs that. */
 const log = { warn: (): undefined => undefined, error: (): undefined => undefined };
 
-/** The relay works in one transaction at a time. */
+/** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
   // As an ES module Knex has no other export, and as CommonJS it has this one, too.
   const database = knexPackage.default({
     client: url.startsWith('postgres') ? 'pg' : 'mysql2',
     connection: url,
-    pool: { min: 0, max: 1 },
+    pool: { min: 0, max: 2 },
     log,
   });
   return Promise.resolve({ database, close: () => database.destroy() });

@@ -3,10 +3,10 @@ import { createPool } from 'mysql2';
 import type { Database } from '../database.kysely.js';
 import type { OpenDatabase } from './process.js';
 
-/** The relay works in one transaction at a time. */
+/** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
   const database = new Kysely<unknown>({
-    dialect: new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 1 }) }),
+    dialect: new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 2 }) }),
   });
   return Promise.resolve({ database, close: () => database.destroy() });
 }

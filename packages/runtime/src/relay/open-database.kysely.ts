@@ -3,9 +3,9 @@ import { Pool } from 'pg';
 import type { Database } from '../database.kysely.js';
 import type { OpenDatabase } from './process.js';
 
-/** The relay works in one transaction at a time. */
+/** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  const pool = new Pool({ connectionString: url, max: 1 });
+  const pool = new Pool({ connectionString: url, max: 2 });
   // A connection that is lost is made anew; what was under way on it says so by itself.
   pool.on('error', (): undefined => undefined);
   pool.on('connect', (client) => client.on('error', (): undefined => undefined));

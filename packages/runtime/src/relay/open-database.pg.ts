@@ -2,9 +2,9 @@ import { Pool } from 'pg';
 import type { Database } from '../database.pg.js';
 import type { OpenDatabase } from './process.js';
 
-/** The relay works in one transaction at a time. */
+/** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  const database = new Pool({ connectionString: url, max: 1 });
+  const database = new Pool({ connectionString: url, max: 2 });
   // A connection that is lost is made anew; what was under way on it says so by itself.
   database.on('error', (): undefined => undefined);
   database.on('connect', (client) => client.on('error', (): undefined => undefined));

@@ -72,18 +72,16 @@ export class DestinationFull extends BrokerFault {}
 export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] ?? 5_000);
 
 /** Rejects with a `BrokerFault` when the promise takes longer. */
-export async function within<T>(milliseconds: number, promise: Promise<T>, what: string): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      reject(new BrokerFault(`${what} took longer than ${milliseconds} ms`));
-    }, milliseconds);
+export function within<T>(milliseconds: number, promise: Promise<T>, what: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(
+      () => reject(new BrokerFault(`${what} took longer than ${milliseconds} ms`)),
+      milliseconds,
+    );
+    const clear = (): void => clearTimeout(timer);
+    // A team's publisher in JavaScript may return no promise.
+    void Promise.resolve(promise).then(resolve, reject).then(clear);
   });
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    if (timer !== undefined) clearTimeout(timer);
-  }
 }
 
 /** What an error says, whatever was thrown; without the statement that Knex puts before it, and without NUL characters, which PostgreSQL can't keep. */

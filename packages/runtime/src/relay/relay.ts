@@ -12,6 +12,7 @@ import type { Log } from './log.js';
 import type { RelayMetrics } from './metrics.js';
 import { partsOf } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
+import { Overlap } from './overlap.js';
 import { reasonOf } from './publisher.js';
 import type { Publisher } from './publisher.js';
 import { findUnrouted, sampleRows } from './rows.js';
@@ -45,6 +46,7 @@ export class Relay {
   private readonly destinations: ReadonlyMap<string, Destination>;
   private readonly breaker: Breaker;
   private readonly turns: Turns;
+  private readonly overlap = new Overlap<Turn | null>();
   /** Types without a route that were reported. A newer relay, or that of another service, may know them. */
   private readonly unknownTypes = new Set<string>();
   private readonly mistakenTypes = new Set<string>();
@@ -80,6 +82,7 @@ export class Relay {
   /** Lets the batch in flight finish, then stops. */
   async stop(): Promise<void> {
     this.stopping = true;
+    this.overlap.stop();
     this.endPause();
     await this.running;
   }
@@ -114,6 +117,8 @@ export class Relay {
       idleMs = outcome === 'idle' ? Math.min(idleMs * 2, options.idleMaxMs) : options.idleMinMs;
       if (pauseMs > 0) await this.pause(Math.min(pauseMs, Math.max(0, endsAt - performance.now())));
     }
+    this.overlap.stop();
+    if (this.overlap.isAhead) await this.cycle();
     await this.turns.end().catch((error: unknown) => {
       log('warn', 'lead-kept', { reason: reasonOf(error) });
     });
@@ -124,14 +129,16 @@ export class Relay {
   private async cycle(): Promise<'idle' | number> {
     const brokers = [...new Set([...this.destinations.values()].flatMap(brokersOf))];
     const waits = brokers.map((broker) => this.breaker.waitFor(broker));
-    if (waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
+    if (!this.overlap.isAhead && waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
     try {
       const waiting = [...this.destinations]
         .filter(([type, destination]) =>
           [...brokersOf(destination), toTypeKey(type)].some((key) => this.breaker.waitFor(key) > 0),
         )
         .map(([type]) => type);
-      const turn = await this.turns.next([...waiting, ...this.mistakenTypes]);
+      const turn = await this.overlap.next((handover) =>
+        this.turns.next([...waiting, ...this.mistakenTypes], handover),
+      );
       this.breaker.answered('database');
       if (turn === null) return 'idle';
       await this.learn(turn);
@@ -180,10 +187,12 @@ export class Relay {
 
   private count({ sent, dropped = [] }: Turn): void {
     const { metrics, log } = this.parts;
+    const counts = new Map<string, number>();
     for (const { type, occurredAt } of sent) {
-      metrics.add('outbox_published_total', 1, { type });
+      counts.set(type, (counts.get(type) ?? 0) + 1);
       metrics.observeLatency(Math.max(0, Date.now() - occurredAt) / 1_000);
     }
+    for (const [type, count] of counts) metrics.add('outbox_published_total', count, { type });
     for (const { type } of dropped) metrics.add('outbox_dropped_total', 1, { type });
     if (dropped.length > 0)
       log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });

@@ -8,6 +8,7 @@ import { Frontier } from './frontier.js';
 import { partsOf } from './optional-parts.js';
 import type { Leading, OptionalParts } from './optional-parts.js';
 import type { RelayOptions } from './options.js';
+import type { Handover } from './overlap.js';
 import {
   canLock,
   claimRows,
@@ -30,7 +31,7 @@ export interface Turn extends BatchResult {
 }
 
 /**
- * Takes rows, publishes them, and marks what became of them, one batch after the other.
+ * Takes rows, publishes them, and marks what became of them.
  *
  * As a rule that is one transaction, which locks the rows. A message that ends the process would then be tried for ever:
  * the count of its attempts is rolled back. So what was tried before is leased instead, which counts the attempt first, and
@@ -76,7 +77,7 @@ export class Turns {
   }
 
   /** Publishes the next batch; null when there is none. */
-  async next(exceptTypes: readonly string[]): Promise<Turn | null> {
+  async next(exceptTypes: readonly string[], handover: Handover): Promise<Turn | null> {
     this.frontier.begin();
     if (this.wasEmpty && !(await isAnyDue(this.database, this.frontier.from, this.types))) {
       this.frontier.end([], false);
@@ -84,7 +85,7 @@ export class Turns {
     }
     if (this.leader !== null && !(await this.leader.isMine())) return null;
     const taken = await inTransaction(this.database, (transaction) =>
-      holdAtMost(transaction, this.lockMs, () => this.take(transaction, exceptTypes)),
+      holdAtMost(transaction, this.lockMs, () => this.take(transaction, exceptTypes, handover)),
     );
     this.wasEmpty = taken === null;
     if (taken === null) return null;
@@ -108,6 +109,7 @@ export class Turns {
   private async take(
     transaction: Transaction,
     exceptTypes: readonly string[],
+    handover: Handover,
   ): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
     const { cutOverAt, hold, order, afterFailed } = this.options;
     const { isFirstTry, batchSize, leader } = this;
@@ -121,6 +123,10 @@ export class Turns {
     const rows = await fitBatch(transaction, claimed);
     if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
     this.frontier.end(rows, rows.length >= this.batchSize);
+    if (!(await handover.mayPublish)) {
+      this.frontier.rewind();
+      return nothing;
+    }
     const refused = this.refusedIn(rows);
     const doubtful = refused === null ? findTriedBefore(this.headsOf(rows)) : null;
     this.isFirstTry = refused !== null || doubtful !== null;
@@ -131,7 +137,16 @@ export class Turns {
       if (refused === null) this.batchesInDoubt -= 1;
       return { leases: [await leaseRows(transaction, refused ?? rows, this.leaseMs)] };
     }
-    const result = await this.publish(rows);
+    const publishing = this.publish(rows);
+    // An ordered claim would find its aggregates held up by this batch, and a leader's row is locked by it.
+    if (rows.length >= this.options.batchSize && order === 'none' && leader === null)
+      handover.allowNext(
+        publishing.then(
+          ({ sent }) => sent.length === rows.length,
+          () => false,
+        ),
+      );
+    const result = await publishing;
     await this.settle(transaction, result, null);
     return { ...result, late: 0 };
   }
