@@ -90,10 +90,8 @@ async function measure({ name, url, hasMemoryRun }) {
   const message = (id) => ({ id, payload: JSON.stringify({ eventId: id }), delivery: { destination: 'items', encoding: 'json' } });
   const bus = { transport: 'bench', read: ({ args }, newId) => ({ messages: [message(newId())], args, result: undefined }) };
   const events = [{ type: 'item.added', transport: 'bench', destinations: ['items'] }];
-  // A rewrite gives a scope on MariaDB this level.
-  const level = engine === 'mariadb' ? { isolation: 'read-committed' } : {};
   const scopeAt = (stage) => () =>
-    runtime.withOutbox({ ...level, stage, events }, async () => {
+    runtime.withOutbox({ stage, events }, async () => {
       await write(db);
       runtime.capture(bus, { send: () => undefined }).send();
     });

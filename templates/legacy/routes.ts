@@ -6,7 +6,7 @@ export type Route =
    */
   | {
       readonly transport: 'nest';
-      readonly client: string | symbol | (abstract new (...args: never[]) => unknown);
+      readonly client: string | symbol | (NewableFunction & { readonly prototype: unknown });
       readonly pattern: string;
       readonly body?: 'text';
       readonly options?: Pick<AmqpOptions, 'mandatory'>;

@@ -32,8 +32,8 @@ describeWithDatabase('the outbox', () => {
   beforeAll(async () => {
     opened = await openDatabase(url);
   });
-  afterEach(() => own('DELETE').then(() => undefined));
-  afterAll(() => opened.close().then(() => undefined));
+  afterEach(() => own('DELETE').then((): undefined => undefined));
+  afterAll(() => opened.close().then((): undefined => undefined));
 
   it('has one row for an event whose transaction commits', async () => {
     await inTransaction(opened.database, place);

@@ -37,7 +37,7 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       file: joinPath(service.root, 'deploy', unit),
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
-    ...renderPurgeUnits(service, purgeScript(service), packageOf(workspace, service)),
+    ...renderPurgeUnits(service, purgeScript(workspace, service, words), packageOf(workspace, service)),
     service.runtime === undefined
       ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('legacy/README.md')) }
       : {
@@ -68,10 +68,13 @@ export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: str
   }));
 }
 
-function purgeScript(service: ServiceConfig): string {
-  return withDatabaseVariable(readTemplate('deploy/outbox-purge.sh'), service).replaceAll('example-name', () =>
-    shellWord(service.name),
-  );
+/** The relay's entry in the flat layout cannot purge, so that script calls outboxify. */
+function purgeScript(workspace: Workspace, service: ServiceConfig, relay: readonly string[]): string {
+  const template = readTemplate(`${service.runtime === undefined ? 'legacy' : 'deploy'}/outbox-purge.sh`);
+  return withDatabaseVariable(template, service)
+    .replace('example-home', path.posix.relative(joinPath(service.root, 'deploy'), packageOf(workspace, service)))
+    .replaceAll('example-relay', () => relay.map(shellWord).join(' '))
+    .replaceAll('example-name', () => shellWord(service.name));
 }
 
 /** The name of a service as units and labels may have it. */

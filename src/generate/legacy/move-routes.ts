@@ -4,6 +4,9 @@ import { ts } from '../../core/typescript.js';
 import { parse } from '../../editing/edits.js';
 import { readTemplate } from '../code/files.js';
 
+/** How releases wrote the type of a Nest token. */
+const RELEASED_TOKEN = 'abstract new (...args: never[]) => unknown';
+
 /**
  * Returns a flat routes.ts with the import of the new template in place of its types. A merge by lines would conflict with
  * every route. Null if the team has added to the types.
@@ -12,7 +15,7 @@ export function withoutRouteTypes(file: string, text: string, template: string):
   const types = parse(file, text).statements.filter(
     (each) => ts.isTypeAliasDeclaration(each) || ts.isInterfaceDeclaration(each),
   );
-  const shipped = new Set(wordsIn(readTemplate('legacy/routes.ts')));
+  const shipped = new Set(wordsIn(`${readTemplate('legacy/routes.ts')} ${RELEASED_TOKEN}`));
   if (!types.every((each) => wordsIn(each.getText()).every((word) => shipped.has(word)))) return null;
   const head = /^import .*/m.exec(template)?.[0] ?? '';
   const edits = types.map(({ pos, end }, index) => ({

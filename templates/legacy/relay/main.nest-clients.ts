@@ -21,7 +21,7 @@ import { setting } from './setting.js';
  */
 runProcess(readRelayOptions, async (options) => {
   const metrics = new RelayMetrics();
-  Logger.overrideLogger({ log: () => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
+  Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
   const providers = await NestProviders.scan(AppModule);
   const opened = await openDatabase(setting('DATABASE_URL', exampleUrl));
   const created = await providers.use((find) => {

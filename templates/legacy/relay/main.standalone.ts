@@ -13,7 +13,7 @@ import { setting } from './setting.js';
 /** The relay as a process of its own, with a connection of its own to the database of `DATABASE_URL`, as the service has it. */
 runProcess(readRelayOptions, async (options) => {
   const url = setting('DATABASE_URL', exampleUrl);
-  const publishers = createPublishers(() => undefined);
+  const publishers = createPublishers((): undefined => undefined);
   const { database, close } = await openDatabase(url);
   const metrics = new RelayMetrics();
   return {

@@ -16,7 +16,7 @@ import { runProcess } from './process.js';
 runProcess(readRelayOptions, async (options) => {
   process.env['OUTBOX_RELAY'] = 'off'; // the RelayModule of the service, if it is there, leaves the work to this process
   const metrics = new RelayMetrics();
-  const logger = { log: () => undefined, warn: console.warn, error: console.error }; // the console leads into the relay's log
+  const logger = { log: (): undefined => undefined, warn: console.warn, error: console.error }; // the console leads into the relay's log
   Logger.overrideLogger(logger);
   const providers = await NestProviders.scan(AppModule);
   const database = await providers.use(findDatabase);

@@ -30,11 +30,16 @@ export function runProcess(
   readOptions: () => RelayOptions,
   create: (options: RelayOptions) => RelayProcess | Promise<RelayProcess>,
 ): void {
+  runToEnd(() => run(readOptions, create));
+}
+
+/** Ends the process after the work, with 1 if it fails. */
+export function runToEnd(work: () => Promise<void>): void {
   logConsole();
   process.on('uncaughtException', (error: unknown) => {
     end(error, { stack: error instanceof Error ? error.stack : undefined });
   });
-  run(readOptions, create).then(() => process.exit(0), end);
+  work().then(() => process.exit(0), end);
 }
 
 function end(error: unknown, fields: LogFields = {}): never {

@@ -318,7 +318,23 @@ export async function findUnrouted(
   ]);
 }
 
-function documentsOf(transaction: Transaction): ReturnType<typeof collectionOf<OutboxDocument>> {
+/** Deletes all sent documents, or records of deliveries, that are older than so many days. Returns their number. */
+export async function deleteOldRows(
+  transaction: Transaction,
+  table: 'outbox' | 'inbox',
+  days: number,
+  _limit: number,
+): Promise<number> {
+  const time = { $ifNull: table === 'outbox' ? ['$sent_at', '$$NOW'] : ['$last_duplicate_at', '$processed_at'] };
+  const isOld = { $expr: { $lt: [time, { $subtract: ['$$NOW', days * 86_400_000] }] } };
+  const wanted = table === 'outbox' ? { status: 'sent', ...isOld } : isOld;
+  const { deletedCount } = await collectionOf(transaction, settings[table]).deleteMany(wanted, {
+    session: transaction,
+  });
+  return deletedCount ?? 0;
+}
+
+function documentsOf(transaction: Transaction) {
   return collectionOf<OutboxDocument>(transaction, settings.outbox);
 }
 

@@ -306,6 +306,21 @@ export async function findUnrouted(
     .map(({ type, seconds }) => ({ type, seconds: Number(seconds) }));
 }
 
+/** Deletes up to `count` sent rows, or records of deliveries, that are older than so many days. Returns their number. */
+export async function deleteOldRows(
+  transaction: Transaction,
+  table: 'outbox' | 'inbox',
+  days: number,
+  count: number,
+): Promise<number> {
+  const before = `UTC_TIMESTAMP(6) - INTERVAL ${Math.ceil(days * 24)} HOUR`;
+  const isOld =
+    table === 'outbox'
+      ? `status = 'sent' AND occurred_at < ${before} AND sent_at < ${before}`
+      : `COALESCE(last_duplicate_at, processed_at) < ${before}`;
+  return (await run(transaction, `DELETE FROM ${names[table]} WHERE ${isOld} ${limit(count)}`)).affected;
+}
+
 /** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */
 function limit(count: number): string {
   return `LIMIT ${Math.trunc(count)}`;

@@ -284,6 +284,22 @@ export async function findUnrouted(
   return rows.filter(({ type }) => !types.includes(type));
 }
 
+/** Deletes up to `limit` sent rows, or records of deliveries, that are older than so many days. Returns their number. */
+export async function deleteOldRows(
+  transaction: Transaction,
+  table: 'outbox' | 'inbox',
+  days: number,
+  limit: number,
+): Promise<number> {
+  const before = "now() - $1::float8 * interval '1 day'";
+  const [key, isOld] =
+    table === 'outbox'
+      ? ['id', `status = 'sent' AND occurred_at < ${before} AND sent_at < ${before}`]
+      : ['event_id, consumer', `coalesce(last_duplicate_at, processed_at) < ${before}`];
+  const old = `SELECT ${key} FROM ${names[table]} WHERE ${isOld} LIMIT $2 FOR UPDATE SKIP LOCKED`;
+  return (await run(transaction, `DELETE FROM ${names[table]} WHERE (${key}) IN (${old})`, [days, limit])).affected;
+}
+
 function listed(types: readonly string[] | undefined): string[] {
   return types === undefined ? [] : [JSON.stringify(types)];
 }

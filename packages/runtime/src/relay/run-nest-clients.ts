@@ -6,6 +6,7 @@ import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
 import type { RelayOptions } from './options.js';
 import { runProcess } from './process.js';
+import { isPurge, runPurge } from './purge.js';
 import type { OpenDatabase } from './process.js';
 import { exampleUrl } from './rows.js';
 import { setting } from './setting.js';
@@ -20,6 +21,7 @@ interface Setup extends RelaySetup {
 
 /** Runs the relay as a process of its own, with the application's broker clients. */
 export function runRelay(rootModule: Type, setup: Setup): void {
+  if (isPurge()) return runPurge(() => setup.openDatabase(setting(setup.databaseVariable, exampleUrl)));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);
   runProcess(readOptions, async (options) => {
     const metrics = new RelayMetrics();

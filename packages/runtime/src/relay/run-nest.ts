@@ -6,28 +6,43 @@ import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
 import type { RelayOptions } from './options.js';
 import { runProcess } from './process.js';
+import { isPurge, runPurge } from './purge.js';
+import type { OpenDatabase } from './process.js';
 import type { FindProvider } from './find-provider.js';
 import { buildRelay } from './setup.js';
 import type { RelaySetup } from './setup.js';
 
+interface Setup extends RelaySetup {
+  findDatabase(find: FindProvider): Database;
+}
+
 /** Runs the relay as a process of its own, with the application's database connection and broker clients. */
-export function runRelay(rootModule: Type, setup: RelaySetup & { findDatabase(find: FindProvider): Database }): void {
+export function runRelay(rootModule: Type, setup: Setup): void {
+  if (isPurge()) return runPurge(() => openApplication(rootModule, setup));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);
   runProcess(readOptions, async (options) => {
-    process.env['OUTBOX_RELAY'] = 'off'; // a RelayModule in the application leaves the work to this process
     const metrics = new RelayMetrics();
-    Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
-    const providers = await NestProviders.scan(rootModule);
-    const database = await providers.use((find) => setup.findDatabase(find));
-    if (!database.isInitialized) await database.initialize(); // the application may do that in a lifecycle hook
+    const { providers, database, close } = await openApplication(rootModule, setup);
     const built = await providers.use((find) =>
       buildRelay(setup, { database, publishers: setup.createPublishers(find), options, metrics }),
     );
     providers.logSkippedHooks();
-    const closeAll = async (): Promise<void> => {
-      await providers.close();
-      if (database.isInitialized) await database.destroy();
-    };
-    return { ...built, close: closeAll };
+    return { ...built, close };
   });
+}
+
+async function openApplication(
+  rootModule: Type,
+  setup: Setup,
+): Promise<OpenDatabase<Database> & { readonly providers: NestProviders }> {
+  process.env['OUTBOX_RELAY'] = 'off'; // a RelayModule in the application leaves the work to this process
+  Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
+  const providers = await NestProviders.scan(rootModule);
+  const database = await providers.use((find) => setup.findDatabase(find));
+  if (!database.isInitialized) await database.initialize(); // the application may do that in a lifecycle hook
+  const close = async (): Promise<void> => {
+    await providers.close();
+    if (database.isInitialized) await database.destroy();
+  };
+  return { providers, database, close };
 }

@@ -3,6 +3,7 @@ import { RelayMetrics } from './metrics.js';
 import { readRelayOptions } from './options.js';
 import type { RelayOptions } from './options.js';
 import { runProcess } from './process.js';
+import { isPurge, runPurge } from './purge.js';
 import type { OpenDatabase } from './process.js';
 import { exampleUrl } from './rows.js';
 import { setting } from './setting.js';
@@ -17,6 +18,7 @@ interface Setup extends RelaySetup {
 
 /** Runs the relay as a process of its own. */
 export function runRelay(setup: Setup): void {
+  if (isPurge()) return runPurge(() => setup.openDatabase(setting(setup.databaseVariable, exampleUrl)));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);
   runProcess(readOptions, async (options) => {
     const url = setting(setup.databaseVariable, exampleUrl);
