@@ -34,3 +34,14 @@ export function isSameSpan(a: Span, b: Span): boolean {
 export function sideOf(span: Span, other: Span): -1 | 0 | 1 {
   return isWithin(span, other) ? 0 : span.end <= other.start ? -1 : 1;
 }
+
+/** Returns the 1-based line of an offset, given the offsets at which lines begin. */
+export function lineAt(lineStarts: readonly number[], offset: number): number {
+  let [low, high] = [0, lineStarts.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((lineStarts[middle] ?? 0) <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -146,7 +146,7 @@ export function isInside(inner: ts.Node, outer: ts.Node | undefined): boolean {
 }
 
 /** Whether nobody takes what a call gives, nor waits for it: `tell();`, `void tell();`. */
-export function isDiscarded({ parent }: ts.CallExpression): boolean {
+export function isDiscarded({ parent }: ts.Node): boolean {
   return ts.isExpressionStatement(parent) || ts.isVoidExpression(parent);
 }
 

@@ -12,7 +12,7 @@ import { compareSpecifiers, findNeighbour, sortsImports } from './import-order.j
 import type { Project } from './project.js';
 import { refuseEdit } from './refusal.js';
 import { moduleNames } from './scope.js';
-import { directoriesUp, quoted, type TextStyle } from './style.js';
+import { directoriesUp, indentAt, quoted, type TextStyle } from './style.js';
 
 /** All edits, those for the imports that were asked for included. */
 export function finishEdits(edits: EditSet): readonly Edit[] {
@@ -123,21 +123,16 @@ function extend(edits: EditSet, file: string, declaration: ts.ImportDeclaration,
     const next = sorted ? bindings.elements.find((element) => compare(element.name.text, name) > 0) : undefined;
     const last = bindings.elements[bindings.elements.length - 1];
     if (next !== undefined) {
-      const gap = multiline ? `${style.eol}${lineIndent(text, next.getStart())}` : ' ';
+      const gap = multiline ? `${style.eol}${indentAt(text, next.getStart())}` : ' ';
       edits.insert(file, next.getStart(), `${name},${gap}`);
     } else if (last !== undefined) {
-      const gap = multiline ? `${style.eol}${lineIndent(text, last.getStart())}` : ' ';
+      const gap = multiline ? `${style.eol}${indentAt(text, last.getStart())}` : ' ';
       edits.insert(file, last.getEnd(), `,${gap}${name}`);
     } else {
       edits.replace(file, { start: bindings.getStart(), end: bindings.getEnd() }, `{ ${names.join(', ')} }`);
       return;
     }
   }
-}
-
-function lineIndent(text: string, offset: number): string {
-  const start = text.lastIndexOf('\n', offset - 1) + 1;
-  return /^[ \t]*/.exec(text.slice(start, offset))?.[0] ?? '';
 }
 
 function compare(a: string, b: string): number {

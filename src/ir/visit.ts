@@ -96,8 +96,8 @@ export function visitSteps(steps: readonly Step[], visit: (expression: Expressio
   for (const expression of expressionsBelow(steps)) visit(expression);
 }
 
-/** Every function is searched a dozen times, for one thing each: its tree is taken apart once. */
-const expressionsBelow = oncePerObject((steps: readonly Step[]): readonly Expression[] => {
+/** Returns every expression below the steps. It is memoized, because each function is searched a dozen times. */
+export const expressionsBelow = oncePerObject((steps: readonly Step[]): readonly Expression[] => {
   const found: Expression[] = [];
   const add = (expression: Expression): number => found.push(expression);
   const pending = [...steps];
@@ -115,6 +115,15 @@ export function visitExpression(root: Expression, visit: (expression: Expression
     visit(expression);
     for (const part of partsOf(expression)) pending.push(part);
   }
+}
+
+/** True if an expression, or one below it, passes a test. */
+export function hasPart(root: Expression, test: (expression: Expression) => boolean): boolean {
+  let isFound = false;
+  visitExpression(root, (part) => {
+    isFound ||= test(part);
+  });
+  return isFound;
 }
 
 /** Calls `visit` for every expression of a file. */

@@ -8,6 +8,7 @@ import type {
   Transport,
 } from '../../core/finding.js';
 import type { HeuristicId } from '../../core/heuristic.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import type { FunctionFact } from '../../ir/facts.js';
 
@@ -343,8 +344,6 @@ export function hasKind(kinds: Kinds, kind: keyof typeof BIT): boolean {
 }
 
 /** Bodies of calls never change once they are made, and are shared by all callers. */
-const kindsOfBody = new WeakMap<readonly Node[], Kinds>();
-
 /** Kinds of effect in a tree, from some node on, closures and callees included. */
 export function kindsIn(nodes: readonly Node[], from = 0): Kinds {
   let kinds = NO_KINDS;
@@ -380,14 +379,7 @@ function kindsOf(node: Node): Kinds {
 }
 
 /** Kinds of effect in the body of a call. */
-export function kindsOfCall(body: readonly Node[]): Kinds {
-  let kinds = kindsOfBody.get(body);
-  if (kinds === undefined) {
-    kinds = kindsIn(body);
-    kindsOfBody.set(body, kinds);
-  }
-  return kinds;
-}
+export const kindsOfCall = oncePerObject(kindsIn);
 
 /** The lists of nodes directly below a node. */
 export function childrenOf(node: Node): readonly (readonly Node[])[] {

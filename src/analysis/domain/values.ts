@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { DecoratorFact, Expression } from '../../ir/facts.js';
 import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import type { ClassRef } from '../symbols/program.js';
@@ -332,14 +333,8 @@ export function mapAlternatives(value: Value, map: (each: Value) => Value): Valu
 /** How many things a list or a map is known to hold: more of them tell nothing new. */
 export const MOST_ITEMS = 50;
 
-const itemKeys = new WeakMap<Value, string>();
-
 /** The key of an item of a list, as it was when somebody first asked: lists are compared very often. */
-export function itemKey(item: Value): string {
-  let key = itemKeys.get(item);
-  if (key === undefined) itemKeys.set(item, (key = valueKey(item)));
-  return key;
-}
+export const itemKey = oncePerObject(valueKey);
 
 /** Adds what is not there yet. */
 export function addItem(items: Value[], value: Value): void {

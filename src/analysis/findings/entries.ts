@@ -3,7 +3,7 @@ import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import { phaseCounter, type OnProgress } from '../../core/progress.js';
 import type { FileFacts, FunctionFact, Step } from '../../ir/facts.js';
-import { visitSteps } from '../../ir/visit.js';
+import { expressionsBelow } from '../../ir/visit.js';
 import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../domain/effects.js';
 import { isStale, nextEntry } from '../domain/lists.js';
 import type { Occurrence } from '../domain/occurrences.js';
@@ -373,11 +373,7 @@ function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
 function startsTask(step: Step): boolean {
   if (step.kind === 'declare' && step.value?.kind === 'call') return !step.value.waited && step.value.kept === null;
   if (step.kind !== 'if' && !(step.kind === 'expression' && step.expression.kind === 'call')) return false;
-  let isAwaited = false;
-  visitSteps([step], (e) => {
-    isAwaited ||= e.kind === 'await';
-  });
-  return !isAwaited;
+  return !expressionsBelow([step]).some((e) => e.kind === 'await');
 }
 
 function addCandidate(

@@ -1,5 +1,6 @@
 import { observers } from '../../adapters/harmless.js';
 import type { FunctionRef } from '../../core/finding.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { listenerFinder } from '../domain/destinations.js';
@@ -235,20 +236,15 @@ function isResolver(facts: FileFacts, fact: FunctionFact, callee: Expression): b
   return around !== undefined && isResolver(facts, around, callee);
 }
 
-const executors = new WeakMap<FileFacts, ReadonlySet<number>>();
-
 /** The functions of a file that promises are made with. */
-function executorsIn(facts: FileFacts): ReadonlySet<number> {
-  const known = executors.get(facts);
-  if (known !== undefined) return known;
+const executorsIn = oncePerObject((facts: FileFacts): ReadonlySet<number> => {
   const found = new Set<number>();
   visitFile(facts, (e) => {
     if (e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' && e.args[0]?.kind === 'function')
       found.add(e.args[0].id);
   });
-  executors.set(facts, found);
   return found;
-}
+});
 
 /** Whether a call is one of a package that looks on, or of what a call of one gave: `io.to(room).emit(…)`. */
 function isOfObserver(state: InterpreterState, call: CallFact): boolean {

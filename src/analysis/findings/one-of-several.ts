@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { isSameSpan, type Span } from '../../core/place.js';
 import { childrenOf, type CallNode, type Node, type PublishEffect } from '../domain/effects.js';
 import { spanKey } from '../symbols/keys.js';
@@ -157,21 +158,15 @@ const returning = new WeakMap<readonly Node[], Map<string, boolean>>();
 /** Whether a function may be done without an effect behind these calls, or in itself: the way there is in a branch, or behind one that returns. */
 export function mayReturnBefore(nodes: readonly Node[], calls: readonly CallNode[], effect: Span): boolean {
   const place = calls[0]?.span ?? effect;
-  let known = returning.get(nodes);
-  if (known === undefined) returning.set(nodes, (known = new Map()));
-  const read = (key: string, find: () => boolean): boolean => {
-    let result = known.get(key);
-    if (result === undefined) known.set(key, (result = find()));
-    return result;
-  };
+  const known = getOrMake(returning, nodes, () => new Map<string, boolean>());
   const key = `${place.file}:${place.start}:${place.end}`;
-  if (!read(key, () => isPassedOver(nodes, (node) => holds(node, place), place))) return false;
+  if (!getOrMake(known, key, () => isPassedOver(nodes, (node) => holds(node, place), place))) return false;
   // `if (isOpen) return work(); return open(() => work());` does the work either way.
   const callees = calls.map(({ callee }) => callee.span);
   const last = callees.at(-1);
   return (
     last === undefined ||
-    read(`${key}>${last.file}:${last.start}`, () =>
+    getOrMake(known, `${key}>${last.file}:${last.start}`, () =>
       isPassedOver(nodes, (node) => holds(node, place) || callees.some((callee) => callsIt(node, callee)), place),
     )
   );

@@ -1,6 +1,7 @@
 import type { FunctionRef } from '../../core/finding.js';
+import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact, Range, Step } from '../../ir/facts.js';
-import { allSteps, expressionsOf, partsOf, visitSteps } from '../../ir/visit.js';
+import { allSteps, expressionsBelow, expressionsOf, partsOf, visitSteps } from '../../ir/visit.js';
 import type { PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { STORING_METHOD } from '../heuristics/buses.js';
@@ -138,21 +139,21 @@ function isHandedOn(body: readonly Step[], name: string): boolean {
   const isWithin = (e: Expression | null): boolean =>
     isIt(e) || (e?.kind === 'object' && e.properties.some(({ value }) => isIt(value)));
   if (allSteps(body).some((step) => step.kind === 'return' && isWithin(step.value))) return true;
-  let isKept = false;
-  visitSteps(body, (e) => {
-    isKept ||=
+  return expressionsBelow(body).some(
+    (e) =>
       (e.kind === 'assign' && isWithin(e.value)) ||
-      (e.kind === 'call' && e.callee.kind === 'member' && STORING_METHOD.test(e.callee.name) && e.args.some(isWithin));
-  });
-  return isKept;
+      (e.kind === 'call' && e.callee.kind === 'member' && STORING_METHOD.test(e.callee.name) && e.args.some(isWithin)),
+  );
 }
 
 const imported = new WeakMap<Program, ReadonlySet<string>>();
 
 function isImported(program: Program, file: string): boolean {
-  let files = imported.get(program);
-  if (files === undefined)
-    imported.set(program, (files = new Set([...program.files.keys()].flatMap((each) => program.importsOf(each)))));
+  const files = getOrMake(
+    imported,
+    program,
+    () => new Set([...program.files.keys()].flatMap((each) => program.importsOf(each))),
+  );
   return files.has(file);
 }
 

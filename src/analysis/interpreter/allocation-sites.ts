@@ -1,3 +1,4 @@
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
 import { apart } from '../domain/lists.js';
@@ -99,8 +100,7 @@ const constructed = new WeakMap<Program, Map<string, readonly Site[]>>();
 
 /** Where a class is made, or one of those below it that hand on what they are made with. A base class may have thousands: they are looked up once. */
 function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
-  let sites = constructed.get(program);
-  if (sites === undefined) constructed.set(program, (sites = new Map()));
+  const sites = getOrMake(constructed, program, () => new Map<string, readonly Site[]>());
   const key = symbolKey({ kind: 'class', ...ref });
   let found = sites.get(key);
   if (found === undefined) {
@@ -265,13 +265,7 @@ function namesInto(state: InterpreterState, file: string, names: Set<string>): (
   return visit;
 }
 
-const known = new WeakMap<Program, ReadonlyMap<string, readonly Site[]>>();
-
-function sitesIn(program: Program): ReadonlyMap<string, readonly Site[]> {
-  let index = known.get(program);
-  if (index === undefined) known.set(program, (index = indexOf(program)));
-  return index;
-}
+const sitesIn = oncePerObject(indexOf);
 
 function indexOf(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();

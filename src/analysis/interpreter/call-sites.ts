@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
 import { dotted, visitFile } from '../../ir/visit.js';
 import { symbolKey } from '../symbols/program.js';
@@ -21,12 +22,7 @@ const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
   state.dependencies.sought.add(name.slice(name.lastIndexOf('.') + 1).replace(/\(.*/, ''));
-  let names = staticCalls.get(state.program);
-  if (names === undefined) {
-    names = staticCallsOf(state);
-    staticCalls.set(state.program, names);
-  }
-  return names.has(name);
+  return getOrMake(staticCalls, state.program, () => staticCallsOf(state)).has(name);
 }
 
 function staticCallsOf({ program, catalog }: InterpreterState): Set<string> {

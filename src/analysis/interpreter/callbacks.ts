@@ -1,5 +1,5 @@
 import type { FunctionFact } from '../../ir/facts.js';
-import { visitSteps } from '../../ir/visit.js';
+import { expressionsBelow } from '../../ir/visit.js';
 import {
   allAlternatives,
   alternatives,
@@ -134,10 +134,7 @@ export function leftOver(
     written?.kind === 'function' || (written?.kind === 'name' && CALLBACK_PARAMETER.test(written.name));
   if (last?.kind !== 'function' || args.length <= parameters.length || parameters.at(-1)?.rest === true || !isCallback)
     return null;
-  let takesMore = false;
-  visitSteps(body, (e) => {
-    takesMore ||= e.kind === 'name' && e.name === 'arguments';
-  });
+  const takesMore = expressionsBelow(body).some((e) => e.kind === 'name' && e.name === 'arguments');
   return takesMore ? null : last;
 }
 

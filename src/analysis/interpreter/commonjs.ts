@@ -1,3 +1,4 @@
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type FileFacts, type Step } from '../../ir/facts.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { fillersOf, SOME_EXPORT } from '../symbols/assignments.js';
@@ -38,9 +39,7 @@ const exported = new WeakMap<FileFacts, ReadonlySet<number>>();
 export function selfOf(state: InterpreterState, { file, id, self }: FunctionValue): Value {
   if (self.kind !== 'unknown') return self;
   const facts = state.program.facts(file);
-  let ids = exported.get(facts);
-  if (ids === undefined)
-    exported.set(facts, (ids = new Set(facts.top.flatMap((step) => methodsExported(facts, step)))));
+  const ids = getOrMake(exported, facts, () => new Set(facts.top.flatMap((step) => methodsExported(facts, step))));
   return ids.has(id) ? ownExports(state, file) : self;
 }
 
@@ -71,22 +70,13 @@ export function besideWhole(state: InterpreterState, frame: Frame, e: Expression
   return isBeside ? valueOfSymbol(state, program.exportOf(whole.file, e.name)) : null;
 }
 
-const wholes = new WeakMap<FileFacts, ReadonlyMap<string, string>>();
-
 /** Names that stand for all of a module, and which that is. */
-function wholesIn(facts: FileFacts): ReadonlyMap<string, string> {
-  let found = wholes.get(facts);
-  if (found === undefined)
-    wholes.set(
-      facts,
-      (found = new Map(
-        facts.imports.flatMap(({ local, module, name }) =>
-          name === '*' || name === 'default' ? [[local, module]] : [],
-        ),
-      )),
-    );
-  return found;
-}
+const wholesIn = oncePerObject(
+  (facts: FileFacts): ReadonlyMap<string, string> =>
+    new Map(
+      facts.imports.flatMap(({ local, module, name }) => (name === '*' || name === 'default' ? [[local, module]] : [])),
+    ),
+);
 
 function isLocal({ scope }: Frame, name: string): boolean {
   for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)

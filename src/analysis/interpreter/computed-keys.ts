@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -53,9 +54,7 @@ function settersOf(
   state: InterpreterState,
   key: string,
 ): readonly { readonly file: string; readonly fact: FunctionFact }[] {
-  let index = indexes.get(state.program);
-  if (index === undefined) indexes.set(state.program, (index = makeIndex(state)));
-  return index.get(key) ?? [];
+  return getOrMake(indexes, state.program, () => makeIndex(state)).get(key) ?? [];
 }
 
 function makeIndex(state: InterpreterState): Map<string, { file: string; fact: FunctionFact }[]> {

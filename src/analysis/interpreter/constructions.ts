@@ -1,6 +1,7 @@
 import type { FunctionRef } from '../../core/finding.js';
+import { getOrMake } from '../../core/memo.js';
 import type { CallFact, ClassFact, Expression, FunctionFact } from '../../ir/facts.js';
-import { visitExpression, visitSteps } from '../../ir/visit.js';
+import { hasPart, visitSteps } from '../../ir/visit.js';
 import { kindsIn, NO_KINDS, type Node } from '../domain/effects.js';
 import { beginList } from '../domain/lists.js';
 import type { InstanceValue, Value } from '../domain/values.js';
@@ -154,17 +155,13 @@ const acting = new WeakMap<Program, Map<string, boolean>>();
 
 /** Whether making an instance of a class may do more than keep what it is given. */
 function mayAct(state: InterpreterState, ref: ClassRef): boolean {
-  let known = acting.get(state.program);
-  if (known === undefined) acting.set(state.program, (known = new Map<string, boolean>()));
+  const known = getOrMake(acting, state.program, () => new Map<string, boolean>());
   const key = classKey(ref);
-  let result = known.get(key);
-  if (result === undefined) {
-    result = chainOf(state, ref).some((each) =>
+  return getOrMake(known, key, () =>
+    chainOf(state, ref).some((each) =>
       classActs(state.program.classFact(each), (id) => state.program.functionFact(each.file, id)),
-    );
-    known.set(key, result);
-  }
-  return result;
+    ),
+  );
 }
 
 function classActs({ constructorId, fields }: ClassFact, functionOf: (id: number) => FunctionFact): boolean {
@@ -179,11 +176,7 @@ function classActs({ constructorId, fields }: ClassFact, functionOf: (id: number
 }
 
 function acts(expression: Expression): boolean {
-  let result = false;
-  visitExpression(expression, (e) => {
-    result ||= isAct(e);
-  });
-  return result;
+  return hasPart(expression, isAct);
 }
 
 function isAct({ kind }: Expression): boolean {

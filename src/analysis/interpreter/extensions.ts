@@ -1,4 +1,5 @@
 import type { Catalog } from '../../adapters/catalog.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { keepList } from '../domain/lists.js';
@@ -26,8 +27,6 @@ interface Site {
   readonly file: string;
   readonly fact: FunctionFact;
 }
-
-const indexes = new WeakMap<InterpreterState, ReadonlyMap<string, readonly Site[]>>();
 
 /** Stands for the type of something of which nothing is known: the context that start-up fills, `ctx.bus = …`, and that everyone is handed. */
 export const ANYTHING = '*';
@@ -234,11 +233,7 @@ function ownFunction(file: string, { id, classId, isStatic }: FunctionFact): Val
   };
 }
 
-function indexOf(state: InterpreterState): ReadonlyMap<string, readonly Site[]> {
-  let index = indexes.get(state);
-  if (index === undefined) indexes.set(state, (index = makeIndex(state)));
-  return index;
-}
+const indexOf = oncePerObject(makeIndex);
 
 /** What computes or spells out a value gives nothing that works for others. */
 const DATA: ReadonlySet<Expression['kind']> = new Set(['string', 'number', 'template', 'other', 'array']);

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, MemberFact, TypeFact } from '../../ir/facts.js';
 import { isOfTests } from '../../workspace/paths.js';
 import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -21,8 +22,6 @@ interface Written {
 /** Of so many objects, one is what a service has. Most functions that give one may only pass on what another makes: `getStore()`. */
 const MOST = 3;
 const MOST_MAKERS = 16;
-
-const known = new WeakMap<Program, ReadonlyMap<string, readonly Maker[]>>();
 
 /** What implements a port without a class: objects that are declared as one, or that functions of the project say they make, `createBus(): Bus`. */
 export function madeObjects(state: InterpreterState, symbol: Symbol, members: readonly MemberFact[]): Value {
@@ -84,11 +83,7 @@ function makersOf(program: Program, symbol: Symbol): readonly Maker[] {
 }
 
 /** Functions and objects at the top of modules, by the last name of the type that they give or have. */
-function makersIn(program: Program): ReadonlyMap<string, readonly Maker[]> {
-  let makers = known.get(program);
-  if (makers === undefined) known.set(program, (makers = findMakers(program)));
-  return makers;
-}
+const makersIn = oncePerObject(findMakers);
 
 function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   const found = new Map<string, Maker[]>();

@@ -1,5 +1,5 @@
 import { promisified, type Catalog } from '../../adapters/catalog.js';
-import { oncePerPair } from '../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../core/memo.js';
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
@@ -108,12 +108,8 @@ interface Names {
   readonly groups: Groups;
 }
 
-const asked = new WeakMap<InterpreterState, Names>();
-
 /** The names behind which some call may write or publish: store, bus in `ctx.store.collection('orders').insertOne(…)`, `ctx.bus.emit(…)`; and those that a framework is told, `server.decorate('request', 'bus', bus)`. */
-function namesAsked(state: InterpreterState): Names {
-  const known = asked.get(state);
-  if (known !== undefined) return known;
+const namesAsked = oncePerObject((state: InterpreterState): Names => {
   const decorated = new Set<string>();
   const groups = noGroups();
   for (const facts of state.program.files.values()) {
@@ -124,10 +120,8 @@ function namesAsked(state: InterpreterState): Names {
       if (told !== null) decorated.add(told);
     });
   }
-  const found = { all: new Set([...receiverNames(state.program, state.catalog), ...decorated]), decorated, groups };
-  asked.set(state, found);
-  return found;
-}
+  return { all: new Set([...receiverNames(state.program, state.catalog), ...decorated]), decorated, groups };
+});
 
 /** The names in the receivers of calls that may write or publish. */
 export const receiverNames = oncePerPair((program: Program, catalog: Catalog): ReadonlySet<string> => {

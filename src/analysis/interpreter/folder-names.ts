@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { getOrMake } from '../../core/memo.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import type { Program } from '../symbols/program.js';
 import { valueOfSymbol } from './modules.js';
@@ -11,8 +12,7 @@ const indexes = new WeakMap<Program, Index>();
 
 /** What a name stands for that no code declares, where a framework gives every file what is in a folder: `Order` is `api/models/Order.js`. */
 export function namedByFolder(state: InterpreterState, from: string, name: string): Value {
-  let index = indexes.get(state.program);
-  if (index === undefined) indexes.set(state.program, (index = indexOf(state)));
+  const index = getOrMake(indexes, state.program, () => indexOf(state));
   // Each application has its own.
   const found = index
     .get(name)

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import type { FileFacts } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -46,8 +47,7 @@ const named = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
 
 /** The name of a function at the top of a module, also that of the variable that holds it. */
 function nameOfFunction(facts: FileFacts, id: number): string | null {
-  let names = named.get(facts);
-  if (names === undefined) {
+  const names = getOrMake(named, facts, () => {
     const held = facts.top.flatMap((step) =>
       step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function'
         ? [[step.value.id, step.binding.name] as const]
@@ -56,7 +56,7 @@ function nameOfFunction(facts: FileFacts, id: number): string | null {
     const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: own }]) =>
       kind === 'function' ? [[own, name] as const] : [],
     );
-    named.set(facts, (names = new Map([...held, ...declared])));
-  }
+    return new Map([...held, ...declared]);
+  });
   return names.get(id) ?? null;
 }

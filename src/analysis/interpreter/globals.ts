@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import { EXPORTED, type Expression, type FunctionFact, type Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
@@ -14,7 +15,6 @@ interface Site {
 }
 
 const OBJECTS: ReadonlySet<string> = new Set(['global', 'globalThis']);
-const indexes = new WeakMap<Program, ReadonlyMap<string, readonly Site[]>>();
 
 /** The name of a property of the global object that an expression stands for: `global.bus`. */
 export function globalName(e: Expression): string | null {
@@ -66,11 +66,7 @@ function run(state: InterpreterState, { file, at }: Site): void {
     });
 }
 
-function indexOf(program: Program): ReadonlyMap<string, readonly Site[]> {
-  let index = indexes.get(program);
-  if (index === undefined) indexes.set(program, (index = makeIndex(program)));
-  return index;
-}
+const indexOf = oncePerObject(makeIndex);
 
 /** Where globals are assigned, by their names, and where members are put into them, by the name and a dot. */
 function makeIndex(program: Program): Map<string, Site[]> {

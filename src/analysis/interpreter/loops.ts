@@ -1,6 +1,6 @@
 import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, Step } from '../../ir/facts.js';
-import { allSteps, visitSteps } from '../../ir/visit.js';
+import { allSteps, expressionsBelow, visitSteps } from '../../ir/visit.js';
 import {
   alternatives,
   mayVary,
@@ -157,23 +157,15 @@ function isPerMethod(items: readonly Value[], body: readonly Step[]): boolean {
 }
 
 /** Whether code assigns to a member whose name is in a variable: `wrapped[name] = …`. */
-const assignsByKey = oncePerObject((body: readonly Step[]) => {
-  let found = false;
-  visitSteps(body, (e) => {
-    found ||= e.kind === 'assign' && e.target.kind === 'index' && e.target.index.kind === 'name';
-  });
-  return found;
-});
+const assignsByKey = oncePerObject((body: readonly Step[]) =>
+  expressionsBelow(body).some(
+    (e) => e.kind === 'assign' && e.target.kind === 'index' && e.target.index.kind === 'name',
+  ),
+);
 
 /** Tells whether code has such a call. */
 function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
-  return oncePerObject((body: readonly Step[]) => {
-    let found = false;
-    visitSteps(body, (e) => {
-      found ||= e.kind === 'call' && isMeant(e);
-    });
-    return found;
-  });
+  return oncePerObject((body: readonly Step[]) => expressionsBelow(body).some((e) => e.kind === 'call' && isMeant(e)));
 }
 
 /** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */

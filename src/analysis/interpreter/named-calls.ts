@@ -7,7 +7,7 @@ import type { Frame, InterpreterState } from './state.js';
 const MOST_NAMES = 3;
 
 /** A table of routes has any of them: `for (const { method, path, handle } of routes) app[method](path, handle)`. */
-const VERBS: ReadonlySet<string> = new Set([
+export const ROUTE_METHODS: ReadonlySet<string> = new Set([
   'get',
   'post',
   'put',
@@ -25,7 +25,7 @@ export function byItsName(state: InterpreterState, frame: Frame, fact: CallFact)
   const { callee } = fact;
   if (callee.kind !== 'index') return [fact];
   const names = alternatives(evaluate(state, frame, callee.index));
-  if (names.length > MOST_NAMES && !names.every((name) => name.kind === 'string' && VERBS.has(name.value)))
+  if (names.length > MOST_NAMES && !names.every((name) => name.kind === 'string' && ROUTE_METHODS.has(name.value)))
     return [fact];
   const calls = names.flatMap((name): CallFact[] =>
     name.kind === 'string'

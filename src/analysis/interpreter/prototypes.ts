@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { dotted, visitExpression } from '../../ir/visit.js';
 import type { FunctionValue, Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
@@ -8,9 +9,7 @@ const known = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>();
 
 /** Classes that a function belongs to though it is no method: one declared elsewhere, `Order.prototype.place = place`, or written in a field, `place = wrap(async (request) => …)`. */
 export function classesWith({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
-  let index = known.get(program);
-  if (index === undefined) known.set(program, (index = indexOf(program)));
-  return index.get(functionKey(file, id)) ?? [];
+  return getOrMake(known, program, indexOf).get(functionKey(file, id)) ?? [];
 }
 
 function indexOf(program: Program): Map<string, ClassRef[]> {

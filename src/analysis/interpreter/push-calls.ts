@@ -122,8 +122,6 @@ export function awaitedNode(node: Node): Node | undefined {
 }
 
 /** Bodies of calls never change once they are made, and are shared by all callers. */
-const throwing = new WeakMap<readonly Node[], boolean>();
-
 function mayThrow(nodes: readonly Node[]): boolean {
   return nodes.some(
     (node) =>
@@ -133,8 +131,4 @@ function mayThrow(nodes: readonly Node[]): boolean {
   );
 }
 
-function bodyMayThrow(body: readonly Node[]): boolean {
-  let result = throwing.get(body);
-  if (result === undefined) throwing.set(body, (result = mayThrow(body)));
-  return result;
-}
+const bodyMayThrow = oncePerObject(mayThrow);

@@ -1,9 +1,10 @@
 import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
-import { dotted, visitSteps } from '../../ir/visit.js';
+import { dotted, expressionsBelow } from '../../ir/visit.js';
 import { alternatives, type Value } from '../domain/values.js';
 import { ERROR_PARAMETER } from '../heuristics/control-flow.js';
 import { CONSUMER_METHOD, JOB_FACTORY, SUBSCRIBE_METHOD } from '../heuristics/unknown-packages.js';
 import type { Program } from '../symbols/program.js';
+import { ROUTE_METHODS } from './named-calls.js';
 import type { InterpreterState } from './state.js';
 
 /** Packages whose objects are given functions to run later, one for each request: routes, hooks, procedures. */
@@ -24,18 +25,6 @@ const FRAMEWORKS = new Set([
   '@trpc/server',
   '@tinyhttp/app',
   'find-my-way',
-]);
-const ROUTES: ReadonlySet<string> = new Set([
-  'get',
-  'post',
-  'put',
-  'patch',
-  'delete',
-  'del',
-  'head',
-  'options',
-  'all',
-  'use',
 ]);
 const OTHERS: ReadonlySet<string> = new Set([
   'addHook',
@@ -81,7 +70,8 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   if (isNamedHandler(state.program, file, fact)) return true;
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
   if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
-  if ((ROUTES.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework)) return true;
+  if ((ROUTE_METHODS.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework))
+    return true;
   if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? '')))
     return true;
   if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
@@ -102,7 +92,7 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
     return true;
   if (callee.name === 'route')
     return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
-  return ROUTES.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
+  return ROUTE_METHODS.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
 }
 
 function isOfFramework(value: Value): boolean {
@@ -151,16 +141,14 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
 
 /** Whether a function says who handles which requests: `module.exports = (app) => { app.post('/orders', orders.place); }`. */
 export function registersRoutes({ body }: FunctionFact): boolean {
-  let found = false;
-  visitSteps(body, (e) => {
-    found ||=
+  return expressionsBelow(body).some(
+    (e) =>
       e.kind === 'call' &&
       e.callee.kind === 'member' &&
-      ROUTES.has(e.callee.name) &&
+      ROUTE_METHODS.has(e.callee.name) &&
       e.args.length > 1 &&
-      isPath(e.args[0]);
-  });
-  return found;
+      isPath(e.args[0]),
+  );
 }
 
 /** Functions of rxjs that make a stream of what is done here and now: who subscribes to it goes on behind that. */
@@ -199,5 +187,7 @@ function isPath(e: Expression | undefined): boolean {
 /** `router.route('/orders').get(…).post(…)`. */
 function isBehindRoute(e: Expression): boolean {
   if (e.kind !== 'call' || e.callee.kind !== 'member') return false;
-  return e.callee.name === 'route' ? isPath(e.args[0]) : ROUTES.has(e.callee.name) && isBehindRoute(e.callee.object);
+  return e.callee.name === 'route'
+    ? isPath(e.args[0])
+    : ROUTE_METHODS.has(e.callee.name) && isBehindRoute(e.callee.object);
 }

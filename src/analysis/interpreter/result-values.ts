@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitSteps } from '../../ir/visit.js';
 import type { CallNode, Node } from '../domain/effects.js';
@@ -157,18 +158,12 @@ export function callAt(nodes: readonly Node[], { start, end }: Expression): Call
   return found?.kind === 'call' ? found : null;
 }
 
-const assigned = new WeakMap<FileFacts, ReadonlySet<string>>();
-
 /** Names that are given another value somewhere in a file. */
-function assignedIn(facts: FileFacts): ReadonlySet<string> {
-  let names = assigned.get(facts);
-  if (names === undefined) {
-    const found = new Set<string>();
-    const steps: readonly Step[] = [...facts.top, ...facts.functions.flatMap(({ body }) => body)];
-    visitSteps(steps, (e) => {
-      if (e.kind === 'assign' && e.target.kind === 'name') found.add(e.target.name);
-    });
-    assigned.set(facts, (names = found));
-  }
-  return names;
-}
+const assignedIn = oncePerObject((facts: FileFacts): ReadonlySet<string> => {
+  const found = new Set<string>();
+  const steps: readonly Step[] = [...facts.top, ...facts.functions.flatMap(({ body }) => body)];
+  visitSteps(steps, (e) => {
+    if (e.kind === 'assign' && e.target.kind === 'name') found.add(e.target.name);
+  });
+  return found;
+});

@@ -1,14 +1,9 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps } from '../../ir/visit.js';
 
-const known = new WeakMap<FunctionFact, ReadonlySet<number>>();
-
 /** The closures that a function gives to whoever calls it, which run later: `return { place, cancel }`, `return async (id) => …`. */
-export function givenBack(maker: FunctionFact): ReadonlySet<number> {
-  let given = known.get(maker);
-  if (given === undefined) known.set(maker, (given = closuresIn(maker)));
-  return given;
-}
+export const givenBack = oncePerObject(closuresIn);
 
 function closuresIn({ body }: FunctionFact): ReadonlySet<number> {
   const steps = allSteps(body);

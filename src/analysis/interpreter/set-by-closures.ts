@@ -1,18 +1,12 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { allSteps, boundNames, visitSteps } from '../../ir/visit.js';
 
-const known = new WeakMap<FileFacts, ReadonlySet<string>>();
-
 /** Variables of a function that another one inside it sets, `let found; await walk({ map: (name) => { found = name; } })`: whether and when that runs, only its caller knows. */
-export function setByClosures(facts: FileFacts): ReadonlySet<string> {
-  let names = known.get(facts);
-  if (names === undefined)
-    known.set(
-      facts,
-      (names = new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact))))),
-    );
-  return names;
-}
+export const setByClosures = oncePerObject(
+  (facts: FileFacts): ReadonlySet<string> =>
+    new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact)))),
+);
 
 function setOutside({ parameters, body }: FunctionFact): readonly string[] {
   const set: string[] = [];

@@ -1,6 +1,7 @@
 import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { DisabledHeuristics } from '../../core/heuristic.js';
+import { lineAt as lineIn } from '../../core/place.js';
 import type { CallFact, FunctionFact, Range } from '../../ir/facts.js';
 import type { Batch, Node, Transaction } from '../domain/effects.js';
 import type { Lists, ListUse } from '../domain/lists.js';
@@ -182,15 +183,7 @@ export const DEPTH_LIMIT = 60;
 
 /** The 1-based line of an offset. */
 export function lineAt(state: InterpreterState, file: string, offset: number): number {
-  const starts = state.program.facts(file).lineStarts;
-  let low = 0;
-  let high = starts.length - 1;
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    if ((starts[middle] as number) <= offset) low = middle;
-    else high = middle - 1;
-  }
-  return low + 1;
+  return lineIn(state.program.facts(file).lineStarts, offset);
 }
 
 /** Returns a function's place and display name: `Class.method`, its own name, or that of the enclosing function. */

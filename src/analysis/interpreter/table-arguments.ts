@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
 import type { InstanceValue, Value } from '../domain/values.js';
 import { TABLE_FIELD } from '../heuristics/databases.js';
@@ -18,11 +19,9 @@ export function tableGiven(
   ref: ClassRef,
   args: readonly Value[],
 ): InstanceValue['table'] | null {
-  let classes = known.get(program);
-  if (classes === undefined) known.set(program, (classes = new Map()));
+  const classes = getOrMake(known, program, () => new Map<string, Kept | null>());
   const key = `${ref.file}#${ref.id}`;
-  let kept = classes.get(key);
-  if (kept === undefined) classes.set(key, (kept = keptTable(program, ref)));
+  const kept = getOrMake(classes, key, () => keptTable(program, ref));
   const given = kept === null ? undefined : args[kept.index];
   return kept !== null && given?.kind === 'string' && given.value !== ''
     ? { field: kept.field, name: given.value }

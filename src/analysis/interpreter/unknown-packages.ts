@@ -1,4 +1,5 @@
 import { harmless } from '../../adapters/harmless.js';
+import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import {
@@ -82,16 +83,11 @@ const usedAsAggregate = new WeakMap<Program, Map<string, boolean>>();
 function isUsedAsAggregate(state: InterpreterState, module: string, name: string): boolean {
   const { program } = state;
   if (!isCalledAnywhere(state, '.mergeObjectContext')) return false;
-  let known = usedAsAggregate.get(program);
-  if (known === undefined) usedAsAggregate.set(program, (known = new Map<string, boolean>()));
+  const known = getOrMake(usedAsAggregate, program, () => new Map<string, boolean>());
   const key = `${module}:${name}`;
-  let isUsed = known.get(key);
-  if (isUsed === undefined)
-    known.set(
-      key,
-      (isUsed = program.concreteClasses({ kind: 'external', module, name }).some((ref) => appliesEvents(program, ref))),
-    );
-  return isUsed;
+  return getOrMake(known, key, () =>
+    program.concreteClasses({ kind: 'external', module, name }).some((ref) => appliesEvents(program, ref)),
+  );
 }
 
 function appliesEvents(program: Program, ref: ClassRef): boolean {

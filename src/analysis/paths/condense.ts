@@ -4,7 +4,6 @@ import type { Around } from './around.js';
 import { nearestWrites, onlyWrites } from './nearest-writes.js';
 
 const RISK: Node = { kind: 'risk' };
-const throwing = new WeakMap<readonly Node[], boolean>();
 
 /** Gives the body of a call, or where nothing is in it but doubts, just these: walks meet such bodies over and over. */
 export function condenser(isInDoubt: Around['isInDoubt']): Around['condensed'] {
@@ -53,15 +52,10 @@ function shortOf(body: readonly Node[], isInDoubt: Around['isInDoubt']): readonl
 }
 
 /** Whether some part of the body throws, whichever way the code goes there. */
-function mayNotReturn(nodes: readonly Node[]): boolean {
-  let result = throwing.get(nodes);
-  if (result === undefined) {
-    result = nodes.some(
-      (node) =>
-        (node.kind === 'exit' && node.by === 'throw') ||
-        ((node.kind === 'call' || node.kind === 'inline' || node.kind === 'unawaited') && mayNotReturn(node.body)),
-    );
-    throwing.set(nodes, result);
-  }
-  return result;
-}
+const mayNotReturn = oncePerObject((nodes: readonly Node[]): boolean =>
+  nodes.some(
+    (node) =>
+      (node.kind === 'exit' && node.by === 'throw') ||
+      ((node.kind === 'call' || node.kind === 'inline' || node.kind === 'unawaited') && mayNotReturn(node.body)),
+  ),
+);

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { EXPORTED, type Expression, type FileFacts, type FunctionFact, type Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { declarationOf } from './declarations.js';
@@ -6,12 +7,7 @@ const known = new WeakMap<FileFacts, ReadonlyMap<string, readonly FunctionFact[]
 
 /** Functions of a file that assign to a variable of the module (`name`), to a field (`this.name`) or to a static (`Class.name`), closures counted to the function around them. */
 export function assignersOf(facts: FileFacts, target: string): readonly FunctionFact[] {
-  let index = known.get(facts);
-  if (index === undefined) {
-    index = indexOf(facts);
-    known.set(facts, index);
-  }
-  return index.get(target) ?? [];
+  return getOrMake(known, facts, indexOf).get(target) ?? [];
 }
 
 /** Whether a function gives a variable of the module (`name`), a field (`this.name`) or a static (`Class.name`) another value; `queue.push(order)` does not. */
@@ -31,8 +27,7 @@ const TAKES = new Set(['splice', 'shift', 'pop']);
 
 /** Whether functions take everything out of a list that a variable of the module (`name`) or a field (`this.name`) holds: `name = []`, `name.length = 0`, `name.splice(0)`. */
 export function isEmptied(facts: FileFacts, target: string): boolean {
-  let index = emptied.get(facts);
-  if (index === undefined) {
+  const index = getOrMake(emptied, facts, () => {
     const names = new Set<string | null>();
     for (const { name, body } of facts.functions) {
       visitSteps(body, (e) => {
@@ -50,8 +45,8 @@ export function isEmptied(facts: FileFacts, target: string): boolean {
       });
     }
     names.delete(null);
-    emptied.set(facts, (index = names as ReadonlySet<string>));
-  }
+    return names as ReadonlySet<string>;
+  });
   return index.has(target);
 }
 
@@ -72,12 +67,7 @@ const fillers = new WeakMap<FileFacts, ReadonlyMap<string, readonly Step[]>>();
 
 /** Statements at the top of a module, closures in them included, that put members into an object of the module: `models[name] = …`. */
 export function fillersOf(facts: FileFacts, name: string): readonly Step[] {
-  let index = fillers.get(facts);
-  if (index === undefined) {
-    index = fillerIndex(facts);
-    fillers.set(facts, index);
-  }
-  return index.get(name) ?? [];
+  return getOrMake(fillers, facts, fillerIndex).get(name) ?? [];
 }
 
 /** Statements at the top of a module, closures in them included, that give a variable of the module its value: `if (url) client = connect(url)`. */

@@ -8,20 +8,14 @@ export interface Declaration {
   readonly value: Expression | null;
 }
 
-const inBlocks = new WeakMap<FileFacts, readonly Step[]>();
-
 /** What is declared at the top of a module on a condition: `if (isLive) { module.exports = { … }; }`. */
-function stepsInBlocks(facts: FileFacts): readonly Step[] {
-  let steps = inBlocks.get(facts);
-  if (steps === undefined) {
-    const below = (step: Step): readonly Step[] =>
-      step.kind === 'if' || step.kind === 'try' || step.kind === 'block'
-        ? stepsBelow(step).flatMap((each) => [each, ...below(each)])
-        : [];
-    inBlocks.set(facts, (steps = facts.top.flatMap(below).filter(({ kind }) => kind === 'declare')));
-  }
-  return steps;
-}
+const stepsInBlocks = oncePerObject((facts: FileFacts): readonly Step[] => {
+  const below = (step: Step): readonly Step[] =>
+    step.kind === 'if' || step.kind === 'try' || step.kind === 'block'
+      ? stepsBelow(step).flatMap((each) => [each, ...below(each)])
+      : [];
+  return facts.top.flatMap(below).filter(({ kind }) => kind === 'declare');
+});
 
 /** The declaration of a variable at the top of a module, also by a pattern, `const { Kafka } = Util`; of `exports.a` also as a property of `module.exports = { a: … }`. What is declared on no condition comes first. */
 export function declarationOf(facts: FileFacts, name: string): Declaration | null {

@@ -1,5 +1,5 @@
 import type { CallFact, Step } from '../../ir/facts.js';
-import { allSteps, visitSteps } from '../../ir/visit.js';
+import { allSteps, expressionsBelow, visitSteps } from '../../ir/visit.js';
 import type { Statement } from './statement.js';
 import type { Unit, Units } from './units.js';
 
@@ -31,11 +31,7 @@ export function fateOf(statement: Statement, units: Units): Fate {
 }
 
 export function holds(steps: readonly Step[], position: number): boolean {
-  let isIn = false;
-  visitSteps(steps, (e) => {
-    isIn ||= e.start <= position && e.end >= position;
-  });
-  return isIn;
+  return expressionsBelow(steps).some((e) => e.start <= position && e.end >= position);
 }
 
 /** Whether a `catch` does not look at the error, and throws it on or has the message delivered again. */
@@ -49,11 +45,7 @@ function givesUp(handler: readonly Step[]): boolean {
 }
 
 function requeues(handler: readonly Step[]): boolean {
-  let isBack = false;
-  visitSteps(handler, (e) => {
-    isBack ||= e.kind === 'call' && isRequeue(e);
-  });
-  return isBack;
+  return expressionsBelow(handler).some((e) => e.kind === 'call' && isRequeue(e));
 }
 
 /** `nack(message)`, `nack(message, false, true)`, `reject(message)` of AMQP: the message comes again unless the last argument says no. */

@@ -1,3 +1,4 @@
+import { lineAt } from '../../core/place.js';
 import type { Expression, FileFacts } from '../../ir/facts.js';
 import { allSteps, visitSteps } from '../../ir/visit.js';
 import { eachExpression, type Home } from './homes.js';
@@ -50,7 +51,7 @@ function sqlOf(facts: FileFacts, { shared, usesElsewhere: elsewhere }: Project):
     // Literal pieces of a template are no statements of their own.
     if (e.kind === 'template') e.parts.forEach((part) => pieces.add(part));
     const text = render(e, constants);
-    const line = lineAt(facts, e.start);
+    const line = lineAt(facts.lineStarts, e.start);
     if (/\bcreate\b/i.test(text))
       created.push(
         ...tablesInSql(text, { file: facts.file, line }).map((table) => ({
@@ -197,14 +198,4 @@ function render(e: Expression, constants: Constants, depth = 0): string {
 /** A table whose name is not in the code is another one in each file. */
 function named(table: string, file: string): string {
   return table.startsWith('$') ? `${table} of ${file}` : table;
-}
-
-function lineAt({ lineStarts }: FileFacts, offset: number): number {
-  let [low, high] = [0, lineStarts.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((lineStarts[middle] as number) <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

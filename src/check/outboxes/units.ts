@@ -2,7 +2,7 @@ import type { Analysis } from '../../analysis/analysis.js';
 import type { Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import type { ResolvedCall } from '../../core/finding.js';
-import type { Span } from '../../core/place.js';
+import { lineAt, type Span } from '../../core/place.js';
 import type { Statement } from './statement.js';
 import { getSyntaxTree, type SyntaxTree } from './syntax-tree.js';
 
@@ -137,7 +137,7 @@ export class Units {
 
   /** The line of an offset. */
   lineAt(file: string, offset: number): number {
-    return (this.facts.get(file)?.lineStarts ?? []).filter((start) => start <= offset).length;
+    return lineAt(this.facts.get(file)?.lineStarts ?? [], offset);
   }
 
   private reaches(from: string, to: string): boolean {

@@ -215,11 +215,6 @@ function withRefusals(planned: Preview, refusals: readonly Reason[]): Preview {
   return refusals.length === 0 ? planned : { possible: false, reasons: [...planned.reasons, ...refusals], patch: '' };
 }
 
-/** Returns the workspace with the code of the outbox and of the inbox in every service. */
-export async function withGeneratedCode(workspace: Workspace, config: Config): Promise<Workspace> {
-  return (await addAllCode(workspace, config)).workspace;
-}
-
 interface WithCode {
   readonly workspace: Workspace;
   /** Why a PHP service cannot get the code. */

@@ -1,5 +1,6 @@
+import { lineAt } from '../../core/place.js';
 import type { DecoratorFact, Expression, PropertyFact } from '../../ir/facts.js';
-import { classAt, lineAt, rangeOf, type Context } from './context.js';
+import { classAt, rangeOf, type Context } from './context.js';
 import { readExpression } from './expressions.js';
 import { fieldOf, sourceOf, type PhpNode } from './syntax.js';
 
@@ -26,6 +27,6 @@ function readAttribute(context: Context, attribute: PhpNode): DecoratorFact | nu
     isCalled: true,
     args,
     ...rangeOf(attribute),
-    line: lineAt(context.file, attribute.start),
+    line: lineAt(context.file.lineStarts, attribute.start),
   };
 }

@@ -1,6 +1,7 @@
+import { lineAt } from '../../core/place.js';
 import type { CallFact, Expression, Range } from '../../ir/facts.js';
 import { functionName } from '../../ir/php.js';
-import { classAt, lineAt, rangeOf, reference, type Context } from './context.js';
+import { classAt, rangeOf, reference, type Context } from './context.js';
 import { readClass } from './declarations.js';
 import { opaque, readExpression } from './expressions.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from './syntax.js';
@@ -81,7 +82,7 @@ export function toCall(
     callee,
     args,
     typeArgs: NONE,
-    line: lineAt(file, node.start),
+    line: lineAt(file.lineStarts, node.start),
     awaited: true,
     waited: false,
     discarded: node.parent?.type === 'expression_statement',
@@ -110,6 +111,6 @@ export function readNew(context: Context, node: PhpNode): Expression {
       : readClassReference(context, first),
     args: readArguments(context, childOfType(isAnonymous ? first : node, 'arguments')?.children ?? []),
     typeArgs: NONE,
-    line: lineAt(context.file, node.start),
+    line: lineAt(context.file.lineStarts, node.start),
   };
 }

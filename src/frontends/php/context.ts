@@ -43,16 +43,6 @@ export function rangeOf({ start, end }: Range): Range {
   return { start, end };
 }
 
-export function lineAt({ lineStarts }: FileContext, offset: number): number {
-  let [low, high] = [0, lineStarts.length - 1];
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    if ((lineStarts[middle] as number) <= offset) low = middle;
-    else high = middle - 1;
-  }
-  return low + 1;
-}
-
 /** Returns the fully qualified class that a name stands for, `self`, `static` and `parent` included. */
 export function classAt({ file, cls }: Pick<Context, 'file' | 'cls'>, node: PhpNode): string {
   const written = sourceOf(file.tree, node).toLowerCase();

@@ -1,6 +1,7 @@
+import { lineAt } from '../../core/place.js';
 import type { ClassFact, FieldFact, FunctionFact, InterfaceFact, Step } from '../../ir/facts.js';
 import { readAttributes } from './attributes.js';
-import { lineAt, rangeOf, reference, type Context, type FileContext, type TraitMethod } from './context.js';
+import { rangeOf, reference, type Context, type FileContext, type TraitMethod } from './context.js';
 import { readExpression } from './expressions.js';
 import { documented, outerContext, readFunction } from './functions.js';
 import { classNameOf, nameScopeAt } from './names.js';
@@ -37,7 +38,7 @@ export function readClass(file: FileContext, node: PhpNode): number {
     ...rangeOf(node),
     name: node.type === 'anonymous_class' ? null : shortName(name),
     qualifiedName: name,
-    line: lineAt(file, (fieldOf(node, 'name') ?? node).start),
+    line: lineAt(file.lineStarts, (fieldOf(node, 'name') ?? node).start),
     isAbstract: node.type === 'trait_declaration' || childOfType(node, 'abstract_modifier') !== undefined,
     typeParameters: [],
     base: base === null ? null : reference(file, base, node),
@@ -139,7 +140,7 @@ export function readInterface(file: FileContext, node: PhpNode): InterfaceFact {
   const body = fieldOf(node, 'body');
   return {
     name,
-    line: lineAt(file, node.start),
+    line: lineAt(file.lineStarts, node.start),
     bases: namesIn(file, childOfType(node, 'base_clause')).map((base) => classType(context, base)),
     members: childrenOfType(body, 'method_declaration').map((method) => ({
       name: sourceOf(file.tree, fieldOf(method, 'name')),

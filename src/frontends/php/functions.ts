@@ -1,6 +1,7 @@
+import { lineAt } from '../../core/place.js';
 import type { FunctionFact, ParameterFact, Step, TypeFact } from '../../ir/facts.js';
 import { readAttributes } from './attributes.js';
-import { lineAt, type ClassContext, type Context, type FileContext } from './context.js';
+import { type ClassContext, type Context, type FileContext } from './context.js';
 import { readExpression } from './expressions.js';
 import { readBlock } from './statements.js';
 import { childOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from './syntax.js';
@@ -33,7 +34,7 @@ export function readFunction(outer: Context, node: PhpNode): number {
     nameEnd: name?.end ?? node.end,
     classId: node.type === 'method_declaration' ? (cls?.id ?? null) : null,
     parent: name === undefined ? outer.functionId : null,
-    line: lineAt(file, start),
+    line: lineAt(file.lineStarts, start),
     parameters,
     body: withHoisted(context, readBody(context, node)),
     isAsync: false,

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../core/memo.js';
 import type { FileFacts } from '../../../ir/facts.js';
 import { keepList, lookAt, ownItems, putInto, replaceList } from '../../domain/lists.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -33,14 +34,10 @@ const known = new WeakMap<Program, Map<string, boolean>>();
 export function mayNote(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
   const names = state.catalog.type(`${module}:${type}`)?.notes;
   if (heir === undefined || names === undefined) return true;
-  let ofProgram = known.get(state.program);
-  if (ofProgram === undefined) known.set(state.program, (ofProgram = new Map<string, boolean>()));
-  let may = ofProgram.get(classKey(heir));
-  if (may === undefined)
-    ofProgram.set(
-      classKey(heir),
-      (may = names.some((name) => isGivenAny(state, { heir, of: `${module}:${type}` }, name))),
-    );
+  const ofProgram = getOrMake(known, state.program, () => new Map<string, boolean>());
+  const may = getOrMake(ofProgram, classKey(heir), () =>
+    names.some((name) => isGivenAny(state, { heir, of: `${module}:${type}` }, name)),
+  );
   return may || ownItems(state.lists, listOf(state, heir)).length > 0;
 }
 

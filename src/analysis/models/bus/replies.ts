@@ -1,7 +1,7 @@
 import type { PublishMatcher } from '../../../adapters/adapter.js';
 import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression, Range, Step } from '../../../ir/facts.js';
-import { allSteps, visitSteps } from '../../../ir/visit.js';
+import { allSteps, expressionsBelow, visitSteps } from '../../../ir/visit.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
 import { READ_ONLY_REQUEST } from '../../heuristics/buses.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -69,16 +69,14 @@ export function isAnswered(
       : [],
   );
   const isGiven = (e: Expression): boolean => (e.kind === 'name' ? names.includes(e.name) : holds(e));
-  let isThere = false;
-  visitSteps(body, (e) => {
-    isThere ||=
+  return expressionsBelow(body).some(
+    (e) =>
       e.kind === 'call' &&
       !e.discarded &&
       e.callee.kind === 'member' &&
       answeredBy.includes(e.callee.name) &&
-      isGiven(e.callee.object);
-  });
-  return isThere;
+      isGiven(e.callee.object),
+  );
 }
 
 /** Whether a function around a call gives its callers a promise of its own that is kept with something: `return new Promise((resolve) => waiting.set(id, resolve))`. */

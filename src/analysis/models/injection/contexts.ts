@@ -1,6 +1,7 @@
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { Catalog } from '../../../adapters/catalog.js';
 import type { ContextMatcher } from '../../../adapters/wiring.js';
+import { getOrMake } from '../../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, TypeFact } from '../../../ir/facts.js';
 import { dotted, visitExpression, visitSteps } from '../../../ir/visit.js';
 import { alternatives, externalOf, union, UNKNOWN, type Value } from '../../domain/values.js';
@@ -169,8 +170,7 @@ function contextMember(state: InterpreterState, type: string, name: string): Val
 }
 
 function valueOf(state: InterpreterState, made: Made): Value {
-  let values = known.get(state);
-  if (values === undefined) known.set(state, (values = new Map<Made, Value>()));
+  const values = getOrMake(known, state, () => new Map<Made, Value>());
   const before = values.get(made);
   if (before !== undefined) return before;
   values.set(made, UNKNOWN); // a cycle ends here

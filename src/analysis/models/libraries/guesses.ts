@@ -1,6 +1,7 @@
 import { isBuiltin } from 'node:module';
 import { harmless } from '../../../adapters/harmless.js';
 import { applies } from '../../../core/heuristic.js';
+import { getOrMake } from '../../../core/memo.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../../sql/statements.js';
@@ -203,16 +204,16 @@ const methods = new WeakMap<Program, ReadonlySet<string>>();
 
 /** Whether a class of the project has a method of this name, so that what it does is told there. */
 function isOwnMethod(program: Program, name: string): boolean {
-  let names = methods.get(program);
-  if (names === undefined)
-    methods.set(
-      program,
-      (names = new Set(
+  const names = getOrMake(
+    methods,
+    program,
+    () =>
+      new Set(
         [...program.files.values()].flatMap(({ classes }) =>
           classes.flatMap((cls) => cls.methods.map((method) => method.name)),
         ),
-      )),
-    );
+      ),
+  );
   return names.has(name);
 }
 

@@ -1,3 +1,4 @@
+import { lineAt } from '../../../core/place.js';
 import { shortName } from '../../../ir/php.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import {
@@ -9,7 +10,6 @@ import {
   type PhpNode,
 } from '../../../frontends/php/syntax.js';
 import type { ClassFact, DecoratorFact, FieldFact, FileFacts, FunctionFact, ParameterFact } from '../../../ir/facts.js';
-import { lineAt } from '../script/lines.js';
 import { toArguments, toExpression, variableName } from './expressions.js';
 import type { Reader } from './reader.js';
 import { toSteps } from './steps.js';

@@ -1,9 +1,9 @@
+import { lineAt } from '../../../core/place.js';
 import type { CallFact, Expression } from '../../../ir/facts.js';
 import { classesOf } from './classes.js';
 import { ofFiles, placeOf, urlOf } from './files.js';
 import { ofLanguage } from './language.js';
 import { call, closureOf, runSteps, type Frame, type Module, type Runner } from './run.js';
-import { lineAt } from './lines.js';
 import { chainOf, unknown, type Chain, type Closure, type Link, type Scope, type Value } from './values.js';
 
 /** What a CommonJS module gives as a whole. */

@@ -1,5 +1,5 @@
 import type { Expression, Step } from '../../../ir/facts.js';
-import { allSteps, visitExpression } from '../../../ir/visit.js';
+import { allSteps, hasPart } from '../../../ir/visit.js';
 import type { CodeFault, OutboxModel, OutboxRule } from '../model.js';
 import { fateIn, fateOf, holds, type Fate } from '../redelivery.js';
 import type { Statement } from '../statement.js';
@@ -91,11 +91,7 @@ function namesIn({ binding }: Extract<Step, { readonly kind: 'declare' }>): read
 }
 
 function mentions(test: Expression, names: ReadonlySet<string>): boolean {
-  let isThere = false;
-  visitExpression(test, (e) => {
-    isThere ||= e.kind === 'name' && names.has(e.name);
-  });
-  return isThere;
+  return hasPart(test, (e) => e.kind === 'name' && names.has(e.name));
 }
 
 /** `!seen`, `seen === null`, `rows.length === 0`. */

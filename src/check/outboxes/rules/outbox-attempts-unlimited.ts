@@ -1,5 +1,5 @@
 import type { Expression } from '../../../ir/facts.js';
-import { visitExpression, visitSteps } from '../../../ir/visit.js';
+import { expressionsBelow, hasPart } from '../../../ir/visit.js';
 import type { OutboxModel, OutboxRule } from '../model.js';
 import { isAttempts, isState, snake, type Statement } from '../statement.js';
 
@@ -49,20 +49,17 @@ function givesUp({ set }: Statement, polls: OutboxModel['polls']): boolean {
 /** Whether some code compares a count of attempts with anything. */
 function comparesAttempts(facts: OutboxModel['facts']): boolean {
   return [...facts.values()].some(({ functions }) =>
-    functions.some(({ body }) => {
-      let isThere = false;
-      visitSteps(body, (e) => {
-        isThere ||= e.kind === 'other' && /^(?:[<>]=?|[!=]==?)$/.test(e.operator ?? '') && e.parts.some(namesAttempts);
-      });
-      return isThere;
-    }),
+    functions.some(({ body }) =>
+      expressionsBelow(body).some(
+        (e) => e.kind === 'other' && /^(?:[<>]=?|[!=]==?)$/.test(e.operator ?? '') && e.parts.some(namesAttempts),
+      ),
+    ),
   );
 }
 
 function namesAttempts(e: Expression): boolean {
-  let isNamed = false;
-  visitExpression(e, (part) => {
-    isNamed ||= (part.kind === 'name' || part.kind === 'member') && /attempt|retr|tries/.test(snake(part.name));
-  });
-  return isNamed;
+  return hasPart(
+    e,
+    (part) => (part.kind === 'name' || part.kind === 'member') && /attempt|retr|tries/.test(snake(part.name)),
+  );
 }

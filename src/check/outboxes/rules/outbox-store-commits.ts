@@ -1,5 +1,5 @@
-import type { BindingFact } from '../../../ir/facts.js';
 import type { ResolvedCall } from '../../../core/finding.js';
+import { boundNames } from '../../../ir/visit.js';
 import type { OutboxModel, OutboxRule } from '../model.js';
 import type { Statement } from '../statement.js';
 import type { Unit } from '../units.js';
@@ -45,13 +45,6 @@ function callsBack(unit: Unit, { units }: OutboxModel): boolean {
     isCalled ||= e.kind === 'call' && e.callee.kind === 'name' && given.has(e.callee.name);
   });
   return isCalled;
-}
-
-function boundNames(binding: BindingFact): readonly string[] {
-  if (binding.kind === 'name') return [binding.name];
-  return binding.kind === 'object'
-    ? binding.properties.flatMap((property) => boundNames(property.binding))
-    : binding.items.flatMap((item) => (item === null ? [] : boundNames(item)));
 }
 
 /** Where rows are put into an outbox. */

@@ -1,5 +1,5 @@
 import type { Expression } from '../../../ir/facts.js';
-import { visitExpression, visitSteps } from '../../../ir/visit.js';
+import { hasPart, visitSteps } from '../../../ir/visit.js';
 import type { OutboxRule } from '../model.js';
 import { isType, snake } from '../statement.js';
 
@@ -52,9 +52,5 @@ function isOpen(object: Expression): boolean {
 }
 
 function namesType(e: Expression): boolean {
-  let isNamed = false;
-  visitExpression(e, (part) => {
-    isNamed ||= part.kind === 'member' && isType(snake(part.name));
-  });
-  return isNamed;
+  return hasPart(e, (part) => part.kind === 'member' && isType(snake(part.name)));
 }

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { decoratorNames, enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
+import { decoratorNames, enclosingFunction, isDiscarded, isFunctionNode } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { StandIn } from '../stacks/stand-ins.js';
@@ -73,7 +73,7 @@ export class ResultWalk {
     const { parent } = node;
     const seen = getOrMake(this.seen, node, () => new Set<string>());
     const key = `${held.as} ${held.lists} ${held.isField === true} ${at.site?.end ?? ''}`;
-    if (seen.has(key) || isDropped(node)) return;
+    if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);
     if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.escape(node);
     if (isPassedOn(node)) return this.follow(parent, at, held);
@@ -221,7 +221,7 @@ export class ResultWalk {
   private observe(subscribe: ts.CallExpression, at: Frame): void {
     const observer = observerOf(subscribe);
     if (observer === null || !isFollowed(subscribe, at)) return this.need(subscribe);
-    if (!isDropped(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
+    if (!isDiscarded(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
       this.escape(subscribe);
     const { next, error, complete } = observer;
     if (![next, complete].every((each) => each === undefined || onlyReports(each, at))) return this.need(subscribe);
@@ -335,10 +335,6 @@ function callOf(callee: ts.Node): ts.CallExpression | null {
 
 function rootAt(node: ts.Node, fallback: Frame): Frame {
   return { parent: null, site: null, kind: 'root', fn: enclosingFunction(node) ?? fallback.fn };
-}
-
-function isDropped({ parent }: ts.Node): boolean {
-  return ts.isExpressionStatement(parent) || ts.isVoidExpression(parent);
 }
 
 function isTested(node: ts.Node): boolean {
