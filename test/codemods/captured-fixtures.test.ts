@@ -9,16 +9,30 @@ import { changedFiles, isUpdating, readTree, root } from './harness.js';
 
 const fixtures = path.join(root, 'fixtures/captured');
 
-it.each(readdirSync(fixtures))('%s', async (name) => {
+const runIn = async (cwd, args) =>
+  JSON.parse((await outboxify([...args, '--write', '--format', 'json'], { cwd })).stdout);
+
+/** Returns the files of a project after its set-up. */
+async function setUpProject(files, setUp) {
+  const cwd = temporaryProject(Object.fromEntries(files));
+  expect(await runIn(cwd, setUp)).toMatchObject({ outcome: 'written' });
+  return readTree(cwd);
+}
+
+/** A fixture without a `setUp` adds its files to `_base`, which is set up once. */
+let base;
+
+it.each(readdirSync(fixtures).filter((name) => name !== '_base'))('%s', async (name) => {
   const folder = path.join(fixtures, name);
   const { setUp, command } = JSON.parse(readFileSync(path.join(folder, 'case.json'), 'utf8'));
-  const cwd = temporaryProject(Object.fromEntries(readTree(path.join(folder, 'before'))));
-  const run = async (...args) =>
-    JSON.parse((await outboxify([...args, '--write', '--format', 'json'], { cwd })).stdout);
+  const own = readTree(path.join(folder, 'before'));
+  base ??= await setUpProject(readTree(path.join(fixtures, '_base')), ['migration', 'outbox', '--tool', 'sql']);
+  const files = setUp === undefined ? [...base, ...own] : await setUpProject(own, setUp);
+  const cwd = temporaryProject(Object.fromEntries(files));
+  const run = (...args) => runIn(cwd, args);
   const sources = () => new Map([...readTree(cwd)].filter(([file]) => /^src\/(?!outbox\/(?!routes\/))/.test(file)));
-  await run(...setUp);
   const before = sources();
-  expect(await run(...command)).toMatchObject({ outcome: 'written' });
+  expect(await run(...command)).toMatchObject({ outcome: 'written', reasons: [] });
   const changed = changedFiles(before, sources());
   if (isUpdating()) {
     rmSync(path.join(folder, 'after'), { recursive: true, force: true });

@@ -7,6 +7,7 @@ import {
   findHandler,
   fixtures,
   isUpdating,
+  openInMemory,
   openProject,
   planCase,
   prepareCase,
@@ -128,9 +129,10 @@ async function rewrite(fixture: Case, variant: Variant): Promise<void> {
 describe.each(cases.filter(({ name }) => name.startsWith('skip-')))('$codemod/$name', (fixture) => {
   it('is refused with its reason, and nothing is changed', async () => {
     expect(Object.keys(refusalReasons)).toContain(fixture.reason);
-    const project = createProject(fixture, 'plain', fixture.types === true);
+    // Only the compiler needs the disk. In the long tests, every case is on it.
+    const project = fixture.types === true || isLong() ? createProject(fixture, 'plain', fixture.types === true) : null;
     try {
-      const input = openProject(project.folder);
+      const input = project === null ? openInMemory(fixture, 'input') : openProject(project.folder);
       if (fixture.handler !== undefined)
         expect(findHandler(input, fixture), 'scan finds the marked handler').toBeDefined();
       const prepared = await prepareCase(input, fixture);
@@ -139,9 +141,10 @@ describe.each(cases.filter(({ name }) => name.startsWith('skip-')))('$codemod/$n
         changes: [],
       });
       expect(prepared.reasons.map(({ message }) => message).join()).toContain(fixture.says ?? '');
-      expect(Object.fromEntries(readTree(project.folder))).toEqual(Object.fromEntries(project.input));
+      if (project !== null)
+        expect(Object.fromEntries(readTree(project.folder))).toEqual(Object.fromEntries(project.input));
     } finally {
-      project.remove();
+      project?.remove();
     }
   });
 });

@@ -18,11 +18,12 @@ import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/e
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
 import { planUndo } from '../../src/rewrite/typescript/undo/plan-undo.js';
 import { findRecord, recordUndo } from '../../src/rewrite/engine/undo-records.js';
-import { completeConfig, readConfig } from '../../src/workspace/config.js';
+import { completeConfig, defaultConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { diskSink } from '../../src/workspace/sink.js';
 import { contextFor, type RewriteInput } from '../../src/rewrite/engine/context.js';
 import type { Planned } from '../../src/rewrite/engine/codemod.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 export const fixtures = path.join(root, 'fixtures/codemods');
@@ -95,6 +96,8 @@ export function readTree(folder: string, prefix = ''): Map<string, string> {
   return tree;
 }
 
+const base: Tree = readTree(path.join(fixtures, '_base'));
+
 /** A copy of a case's project in a folder of its own. Types can be had only where `withTypes` says so: they take seconds. */
 export function createProject(
   fixture: Case,
@@ -102,7 +105,7 @@ export function createProject(
   withTypes: boolean,
 ): { readonly folder: string; readonly input: Tree; remove(): void } {
   const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-codemod-'));
-  const input = new Map([...readTree(path.join(fixtures, '_base')), ...readTree(path.join(fixture.folder, 'input'))]);
+  const input = new Map([...base, ...readTree(path.join(fixture.folder, 'input'))]);
   const written = new Map(
     [...input].map(([file, text]) => [file, file.endsWith('.ts') ? variants[variant](text) : text]),
   );
@@ -118,6 +121,15 @@ export function openProject(folder: string): RewriteInput {
   const draft = readConfig(folder, undefined);
   const workspace = openWorkspace(folder, draft);
   const config = completeConfig(draft, workspace);
+  return { workspace, config, analysis: analyse(workspace, config) };
+}
+
+/** Opens a case without the disk, which is faster. Each folder of the case is laid over the ones before it. */
+export function openInMemory(fixture: Case, ...folders: readonly ('input' | 'expected')[]): RewriteInput {
+  const own = folders.flatMap((folder) => [...readTree(path.join(fixture.folder, folder))]);
+  const files = Object.fromEntries([...base, ...own]);
+  const workspace = memoryWorkspace(files);
+  const config = completeConfig({ ...defaultConfig, ...JSON.parse(files['outboxify.json'] ?? '{}') }, workspace);
   return { workspace, config, analysis: analyse(workspace, config) };
 }
 

@@ -1,8 +1,6 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
-import { createProject, openProject, prepareCase, readCases, readTree } from './harness.js';
+import { openInMemory, prepareCase, readCases } from './harness.js';
 
 const cases = readCases().filter(
   ({ handler, name, to }) => handler !== undefined && to === undefined && !name.startsWith('skip-'),
@@ -22,19 +20,12 @@ function leftovers(text: string): string[] {
 }
 
 test.each(cases)('$codemod/$name goes on to outbox-only, and leaves nothing unused', async (fixture) => {
-  const project = createProject(fixture, 'plain', false);
-  try {
-    for (const [file, text] of readTree(path.join(fixture.folder, 'expected')))
-      writeFileSync(path.join(project.folder, file), text);
-    const input = openProject(project.folder);
-    const { reasons, changes } = await prepareCase(input, { ...fixture, to: 'outbox-only', force: 'test' });
-    expect(reasons).toEqual([]);
-    for (const { file, after } of changes) {
-      const before = leftovers(readFileSync(path.join(project.folder, file), 'utf8'));
-      expect(leftovers(after ?? '').filter((each) => !before.includes(each))).toEqual([]);
-      expect(after).not.toContain('noteSendIn');
-    }
-  } finally {
-    project.remove();
+  const input = openInMemory(fixture, 'input', 'expected');
+  const { reasons, changes } = await prepareCase(input, { ...fixture, to: 'outbox-only', force: 'test' });
+  expect(reasons).toEqual([]);
+  for (const { file, after } of changes) {
+    const before = leftovers(input.workspace.read(file) ?? '');
+    expect(leftovers(after ?? '').filter((each) => !before.includes(each))).toEqual([]);
+    expect(after).not.toContain('noteSendIn');
   }
 });
