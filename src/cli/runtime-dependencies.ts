@@ -1,3 +1,4 @@
+import { findSpecifiers } from '../core/import-specifiers.js';
 import { packageName } from '../ir/modules.js';
 import { editJson, parseLooseJson, toObject } from '../workspace/json.js';
 import { packageOf } from '../workspace/libraries.js';
@@ -22,7 +23,8 @@ export function declareRuntimeImports(
     if (changes.some(({ file }) => file === manifest)) continue;
     const imported = changes
       .filter(({ file }) => isInFolder(file, runtime))
-      .flatMap(({ after }) => after?.match(/(?<=(?:\bfrom |\brequire\()['"])[@\w][\w./-]+(?=['"])/g) ?? [])
+      .flatMap(({ after }) => findSpecifiers(after ?? ''))
+      .filter((specifier) => /^[@\w][\w./-]+$/.test(specifier))
       .map(packageName);
     for (const name of new Set(imported.flatMap((each) => [each, `@types/${each}`]))) {
       const text = texts.get(manifest) ?? workspace.read(manifest) ?? '{}';

@@ -1,13 +1,12 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { isRelative, replaceSpecifiers } from '../../core/import-specifiers.js';
 import type { NewFile } from '../../core/outcome.js';
 import { isRuntimeFile, isSettingsFile, pathInLayout } from '../../workspace/layout.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { hasTemplate } from './files.js';
 
 type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
-
-const RELATIVE_SPECIFIER = /(?<=(?:\bfrom |\bimport |\b(?:require|import)\()['"])\.{1,2}\/[^'"\n]+/g;
 
 /** Parts the team's files from the run time, and corrects the imports between the two. */
 export function inLayout(service: Placed, files: readonly NewFile[]): NewFile[] {
@@ -25,8 +24,10 @@ export function inLayout(service: Placed, files: readonly NewFile[]): NewFile[] 
   };
   return files.map(({ file, content }) => ({
     file: placeOf(file),
-    content: content.replace(RELATIVE_SPECIFIER, (specifier) =>
-      specifierInLayout(service, placeOf(file), placeOf(joinPath(file, '..', specifier))),
+    content: replaceSpecifiers(content, (specifier) =>
+      isRelative(specifier)
+        ? specifierInLayout(service, placeOf(file), placeOf(joinPath(file, '..', specifier)))
+        : specifier,
     ),
   }));
 }

@@ -1,3 +1,4 @@
+import { findSpecifiers, isRelative } from '../../core/import-specifiers.js';
 import { oncePerText } from '../../core/memo.js';
 import path from 'node:path';
 import { ts } from '../../core/typescript.js';
@@ -72,9 +73,9 @@ export function placeWithImports(surroundings: Surroundings, names: readonly str
 
 /** Returns the generated files that a file imports; all paths are relative to the outbox folder. */
 export function importsOf(target: string, content: string): readonly string[] {
-  return [...content.matchAll(/^(?:import|export|\}) .*?from ['"](\.{1,2}\/[^'"]+?)(?:\.[jt]s)?['"]/gm)].map(
-    ([, specifier = '']) => path.posix.join(path.posix.dirname(target), `${specifier}.ts`),
-  );
+  return findSpecifiers(content)
+    .filter(isRelative)
+    .map((specifier) => path.posix.join(path.posix.dirname(target), `${specifier.replace(/\.[jt]s$/, '')}.ts`));
 }
 
 /** Returns `routes.ts` without routes. In the flat layout it also declares the types for these transports. */

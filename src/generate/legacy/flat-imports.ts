@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
+import { findSpecifiers } from '../../core/import-specifiers.js';
 import { hasTemplate } from '../code/files.js';
 import { generatedClassName } from '../symfony/application.js';
 import { projectOf } from '../../editing/project.js';
@@ -18,9 +19,7 @@ function importsFlatFile(workspace: Workspace, { root, outbox }: ServiceConfig):
   const folder = `/${outbox.split('/').at(-1) ?? ''}/`;
   return filesIn(workspace, root).some((file) => {
     const text = /\.[cm]?[jt]sx?$/.test(file) ? (workspace.read(file) ?? '') : '';
-    const specifiers = text.includes(folder)
-      ? (text.match(/(?<=(?:\bfrom |\b(?:require|import)\()['"])[^'"]+/g) ?? [])
-      : [];
+    const specifiers = text.includes(folder) ? findSpecifiers(text) : [];
     return specifiers.some((specifier) => {
       const stem = specifier.split(folder)[1]?.replace(/\.[jt]s$/, '') ?? '';
       const isTemplate = /^(?!routes|relay)[\w/-]+$/.test(stem) && hasTemplate(`outbox/${stem}.ts`);
