@@ -5,14 +5,19 @@ import { ToolError } from '../core/errors.js';
 import { checksumOf, isChecksum } from './checksum.js';
 import { defaultConfig } from './config.js';
 import { checkConfig } from './config-check.js';
-import { isObject, toObject } from './json.js';
+import { isObject, parseLooseJson, toObject } from './json.js';
 import { sharesRuntime, isRuntimeFile, isSettingsFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
 
+/** The API level of this version's run time. Raise it when rewrites come to rely on something new in it. */
+export const API_LEVEL = 4;
+
 /** What a service was given as whole files. A newer template is merged with what the service has made of them since. */
 export interface GeneratedCode {
+  /** Set only when the whole run time was written or updated by one version. */
+  readonly apiLevel?: number | undefined;
   /** What it was written for: flags may have said it. */
   readonly stack: Pick<ServiceConfig, 'orm' | 'database'>;
   readonly tables: TablesConfig;
@@ -46,7 +51,7 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
   const text = workspace.read(file);
   if (text === null) return null;
   try {
-    return parse(text, service);
+    return { ...parse(text, service), apiLevel: readApiLevel(workspace, service) };
   } catch (cause) {
     throw new ToolError(`'${file}' is not a record of generated code that this version can read.`, {
       code: 'bad-generated',
@@ -55,6 +60,12 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
       cause,
     });
   }
+}
+
+/** Returns the recorded API level, without unpacking the record's files. */
+export function readApiLevel(workspace: Pick<Workspace, 'read'>, service: Pick<Placed, 'outbox'>): number | undefined {
+  const { apiLevel } = toObject(parseLooseJson(workspace.read(generatedFile(service)) ?? '{}'));
+  return typeof apiLevel === 'number' ? apiLevel : undefined;
 }
 
 function parse(text: string, { root, outbox }: Placed): GeneratedCode {
@@ -81,7 +92,7 @@ function parse(text: string, { root, outbox }: Placed): GeneratedCode {
 export function writeGenerated(
   workspace: Pick<Workspace, 'read'>,
   service: Placed,
-  { stack, tables, module, files }: GeneratedCode,
+  { apiLevel, stack, tables, module, files }: GeneratedCode,
 ): Change {
   const file = generatedFile(service);
   const before = workspace.read(file);
@@ -96,6 +107,7 @@ export function writeGenerated(
   const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);
   const record = {
     schemaVersion: service.runtime === undefined ? 1 : 2,
+    apiLevel,
     ...(sharesRuntime(service)
       ? { runtime: path.posix.relative(service.outbox, service.runtime ?? ''), runtimeImport: service.runtimeImport }
       : {}),

@@ -33,6 +33,13 @@ export function isRuntimeFile(service: Layout, file: string): boolean {
   return service.runtime !== undefined && (isInFolder(file, service.runtime) || isInFolder(file, ownRuntime(service)));
 }
 
+/** True for the source files of the run time in either layout, but not for its settings. */
+export function isRuntimeCode(service: Layout, file: string): boolean {
+  if (!/\.(?:[jt]s|php)$/.test(file) || isSettingsFile(file)) return false;
+  if (service.runtime !== undefined) return isRuntimeFile(service, file);
+  return isInFolder(file, service.outbox) && !TEAM_FILES.test(nameInLayout(service, file).replace(/\.\w+$/, ''));
+}
+
 /** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
 export function pathInLayout(service: Layout, name: string): string {
   const stem = name.replace(/\.[jt]s$/, '');

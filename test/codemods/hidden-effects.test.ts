@@ -300,6 +300,7 @@ it.each([
     expect(await obstacles()).toEqual(each(() => expect.stringMatching(/^(?:conflict)?$/)));
     const file = `src/outbox/runtime/pool/${stem}.js`;
     write(file, read(file).replace(/prepare|BulkOp|file/g, 'other'));
+    write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/"apiLevel.*/, ''));
     expect(await obstacles()).toEqual(each(() => expect.stringContaining('query-unsupported')));
   },
 );

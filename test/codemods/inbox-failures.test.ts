@@ -54,9 +54,9 @@ test('a job that records its failure keeps its work, but not with older generate
   }
 }
 new Worker('bills', bill);`);
-  const file = path.join(cwd, 'src/outbox/runtime/scope.ts');
+  const file = path.join(cwd, 'src/outbox/.generated.json');
   const current = readFileSync(file, 'utf8');
-  writeFileSync(file, current.replaceAll('isKept', 'other'));
+  writeFileSync(file, current.replace(/(?<="apiLevel": )\d+/, '2'));
   expect(JSON.stringify((await run('inbox', 'bill')).reasons)).toContain('outboxify update');
   writeFileSync(file, current);
   const { asked, code } = await write('inbox', 'bill');

@@ -88,11 +88,7 @@ test('generated code of an earlier release gets no rewrite that it cannot run', 
   );
   await rewrite('plain');
   expect(await obstacles()).toMatchObject({ mixed: '', old: '' });
-  write('src/outbox/runtime/capture.js', read('src/outbox/runtime/capture.js').replaceAll('sendAs', 'other'));
-  write(
-    'src/outbox/runtime/legacy-send.js',
-    read('src/outbox/runtime/legacy-send.js').replaceAll('watchRequest', 'other'),
-  );
+  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/(?<="apiLevel": )\d+/, '2'));
   expect(await obstacles()).toMatchObject({ mixed: 'no-outbox', old: 'no-outbox' });
 });
 

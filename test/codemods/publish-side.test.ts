@@ -164,7 +164,7 @@ test('one event goes to two clients on a route each', async () => {
   ]);
   await run('rewrite', 'Loans.both', '--undo', '--write');
   expect(read('src/loans.ts')).toBe(before);
-  write('src/outbox/runtime/capture.ts', read('src/outbox/runtime/capture.ts').replaceAll('ownRoutes', 'other'));
+  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/(?<="apiLevel": )\d+/, '2'));
   expect(await agree('Loans.both')).toContain('too old');
 });
 

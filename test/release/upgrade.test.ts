@@ -138,7 +138,7 @@ describe('migration outbox --upgrade', () => {
     expect(exitCode).toBe(1);
     expect(JSON.parse(stdout).reasons[0]).toEqual({
       code: 'older-code',
-      message: expect.stringContaining("'src/outbox/rows.ts' does not write"),
+      message: expect.stringContaining("'src/outbox/rows.ts' is too old"),
     });
     expect(existsSync(path.join(folder, 'src/outbox/scope.ts'))).toBe(false);
   });

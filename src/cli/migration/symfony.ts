@@ -10,6 +10,7 @@ import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { planWiring } from '../../editing/symfony/wiring.js';
 import type { Change } from '../../workspace/sink.js';
+import { supports } from '../../generate/code/api-level.js';
 
 interface Checked {
   /** Edits of the project's own configuration. */
@@ -68,8 +69,7 @@ function findManualSteps(
 /** With the shared classes of an earlier release, `Outbox` would mark rows as not confirmed and never note their send. */
 function olderSharedCode({ workspace, service }: MigrationRequest, { changes }: MigrationPlan): readonly Reason[] {
   const addsOutbox = changes.some(({ file }) => file === joinPath(service.outbox, 'Outbox.php'));
-  if (!addsOutbox || workspace.read(joinPath(service.outbox, 'Scope/Scopes.php'))?.includes('LegacySends') !== false)
-    return [];
+  if (!addsOutbox || supports(workspace, service, 'sendNotes')) return [];
   return [
     {
       code: 'older-code',

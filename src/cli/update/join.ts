@@ -3,7 +3,6 @@ import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { joinCommand } from '../../plan/join-problems.js';
 import { canJoin, joinExports } from '../../generate/code/join.js';
-import { readCodeFile } from '../../generate/code/language.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, prepareJoin, removeEnlistCalls, withChanges } from '../join.js';
@@ -11,9 +10,7 @@ import type { UpdatePlan } from './plan.js';
 import { recordFiles } from './record.js';
 import { planEntry } from '../../generate/code/entry.js';
 import { joinPath } from '../../workspace/paths.js';
-
-/** What `joinPool` needs of files that an older version may have written, and that `update` could not merge. */
-const needs = { scope: 'hasCommittedEarly', rows: 'forgetDelivery', enlist: 'joins', 'with-inbox': 'recordInScope' };
+import { findFilesBelow } from '../../generate/legacy/api-level.js';
 
 const WHAT_CHANGES =
   "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.";
@@ -26,13 +23,9 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   if (service.orm === 'doctrine' || libraryOutboxes(workspace).includes(service.outbox)) return plan;
   if (!canJoin(workspace, service)) return stop("'joinPool' is not written for its ORM and database.");
   if (plan.reasons.some(({ code }) => code === 'conflict')) return stop('Resolve the conflicts, and run this again.');
-  const [older] =
-    Object.entries(needs).find(([name, sign]) => readCodeFile(workspace, service, name)?.includes(sign) === false) ??
-    [];
+  const [older] = plan.generated.apiLevel === undefined ? findFilesBelow(workspace, service, 3) : [];
   if (older !== undefined)
-    return stop(
-      `'${older}' in '${service.outbox}' is not that of this version. Move it away, run this again, and copy your edits.`,
-    );
+    return stop(`'${older}' is not that of this version. Move it away, run this again, and copy your edits.`);
   const { tables } = plan.generated;
   const { changes, code, obstacle, notes = [] } = await prepareJoin({ ...context, workspace }, service, tables);
   const missing = code.filter(({ file }) => workspace.read(file) === null);

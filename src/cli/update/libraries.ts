@@ -1,7 +1,13 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { findLibrary } from '../../workspace/libraries.js';
-import { generatedFile, readGenerated, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import {
+  API_LEVEL,
+  generatedFile,
+  readGenerated,
+  writeGenerated,
+  type GeneratedCode,
+} from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -42,7 +48,8 @@ export function recordLibraries({ workspace, config }: Project, changes: readonl
       if (after === null) files.delete(name);
       else if (before === null) files.set(name, after.replaceAll('\r\n', '\n'));
     }
-    return own.length === 0 ? [] : [writeGenerated(workspace, service, { ...generated, files })];
+    const apiLevel = libraryOutboxes(workspace).includes(service.outbox) ? generated.apiLevel : API_LEVEL;
+    return own.length === 0 ? [] : [writeGenerated(workspace, service, { ...generated, apiLevel, files })];
   });
   const removed = libraryOutboxes(workspace)
     .filter((outbox) => !libraryOutboxes(changed).includes(outbox))

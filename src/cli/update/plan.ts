@@ -9,8 +9,8 @@ import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../generate/code/captured-routes.js';
 import { readCodeFile } from '../../generate/code/language.js';
 import { publishers, publishersIn, relayTransports } from '../../generate/code/publishers.js';
-import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
+import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
@@ -112,10 +112,20 @@ export async function planUpdate(
       })),
     );
   }
+  // A merged file may have lost a part of its template, as when a conflict was resolved for the old lines.
+  const isCurrent = [...rendered].every(([file, content]) => {
+    const text = changes.find((change) => change.file === file)?.after ?? workspace.read(file);
+    return !isRuntimeCode(service, file) || (text !== null && isSameCode(file, withLf(text), content));
+  });
   const wiring = service.orm === 'doctrine' ? planWiring(workspace, service) : { changes: [], problems: [] };
   return {
     changes: [...(await formatNewChanges(workspace, changes)), ...wiring.changes],
-    generated: { ...generated, tables: tablesOf(context.config, generated), files },
+    generated: {
+      ...generated,
+      apiLevel: isCurrent || generated.apiLevel === API_LEVEL ? API_LEVEL : undefined,
+      tables: tablesOf(context.config, generated),
+      files,
+    },
     reasons: [...conflicts, ...toReasons(notes), ...wiring.problems, ...missingPublishers(workspace, service)],
   };
 }

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { readCodeFile } from './language.js';
+import { findCodeFile } from './language.js';
 import { isExported } from '../../workspace/entry.js';
 
 /** Whether the service can use `withOutbox`: it has the code, and its table has the column `delivery`. */
@@ -10,10 +10,8 @@ export function hasScope(
   service: Pick<ServiceConfig, 'outbox' | 'runtime'>,
 ): boolean {
   if (service.runtime !== undefined) return isExported(workspace, service, 'withOutbox');
-  const scope = readCodeFile(workspace, service, 'scope') ?? '';
-  // A scope that can serve `withInbox` is also written for a service with an older outbox, or with none.
-  const servesInbox = scope.includes('runScope');
-  return scope.includes('withOutbox') && (!servesInbox || readCodeFile(workspace, service, 'delivery-column') !== null);
+  // A service with an older outbox, or with none, also gets `scope` for `withInbox`.
+  return ['scope', 'delivery-column'].every((name) => findCodeFile(workspace, service, name) !== null);
 }
 
 /** Returns the command that gives an older outbox the column `delivery` and the code of `withOutbox`. */

@@ -24,21 +24,6 @@ export function hasSymfonyCode(workspace: Pick<Workspace, 'read'>, service: Plac
   return readClass(workspace, service, file)?.includes(`function ${method}(`) === true;
 }
 
-/** Whether the generated `Outbox::store` takes `alsoSends`. That of an earlier release does not until `update` has run. */
-export function storeTakesAlsoSends(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
-  return /function store\([^)]*\$alsoSends\b/.test(readClass(workspace, service, 'Outbox.php') ?? '');
-}
-
-/** Whether the generated class, and each that it calls, takes `readCommitted`. */
-export function takesReadCommitted(
-  workspace: Pick<Workspace, 'read'>,
-  service: Placed,
-  role: 'outbox' | 'inbox',
-): boolean {
-  const files = [role === 'outbox' ? 'Outbox.php' : 'Inbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php'];
-  return files.every((file) => readClass(workspace, service, file)?.includes('$readCommitted'));
-}
-
 export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
   return readClass(workspace, service, 'Relay/Relay.php') !== null;
 }

@@ -2,7 +2,6 @@ import type { Edit } from '../../../core/edit.js';
 import { transactionsOf, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { storeTakesAlsoSends } from '../../../generate/symfony/application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { findConstructions } from '../project-tests/constructions.js';
@@ -24,6 +23,7 @@ import { toRegion, type Region } from '../source/region.js';
 import { flushListeners } from '../trace/callees.js';
 import { classOf, ENVELOPE, withoutEnvelope } from '../trace/types.js';
 import { ALL_OR_NOTHING, DEPLOY_FIRST, renderSnippet, toScopePlan } from '../scoped/dual-publish.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** Names that show that a dispatch may do more than send, although the bus has only the default middleware. */
 const busHooks = ['SendMessageToTransportsEvent', 'DeduplicateStamp', 'DefaultStampsProviderInterface'];
@@ -203,7 +203,8 @@ function wrap(
   const last = argumentsOf(dispatch).at(-1);
   const { workspace, service } = code.context;
   const named =
-    (bus === null ? '' : `, bus: ${quote(bus)}`) + (storeTakesAlsoSends(workspace, service) ? ', alsoSends: true' : '');
+    (bus === null ? '' : `, bus: ${quote(bus)}`) +
+    (supports(workspace, service, 'sendNotes') ? ', alsoSends: true' : '');
   const previous = region.statements.at(-2);
   const isTight = previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, dispatch.start));
   return [

@@ -15,6 +15,7 @@ import { hasOwnMiddleware, transportsOf } from '../trace/routing.js';
 import { renderIntegrationEvent } from './classes.js';
 import { decorateLocators } from './locators.js';
 import { integrationEventQuestion } from '../../engine/questions/messages.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
 export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {
@@ -97,12 +98,10 @@ function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
 }
 
 function guardGeneratedCode({ workspace, service }: CodemodContext): void {
-  const needs = {
-    'Routing/Whitelist.php': 'findMapping',
-    'Storage/OutboxMessageFactory.php': 'findMapping',
-    'Messenger/ReceivedEventIds.php': 'function share',
-  };
-  if (!Object.entries(needs).every(([file, word]) => readClass(workspace, service, file)?.includes(word)))
+  if (
+    readClass(workspace, service, 'Routing/Whitelist.php') === null ||
+    !supports(workspace, service, 'phpIntegrationEvents')
+  )
     refuse(
       'no-outbox',
       `The code in '${service.outbox}' is too old for integration events. Run 'outboxify update --write'.`,

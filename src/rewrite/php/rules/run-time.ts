@@ -2,10 +2,11 @@
 import { hasSymfonyCode } from '../../../generate/symfony/application.js';
 import { readClass } from '../../../generate/symfony/layout.js';
 import type { Plan } from './plan-state.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
-export function hasCurrentScopes(plan: Plan): boolean {
-  return hasMethod(plan, 'commitSoFar', ['Outbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php']);
+export function hasCurrentScopes({ code: { context } }: Plan): boolean {
+  return supports(context.workspace, context.service, 'commitSoFar');
 }
 
 /** The interface does not require this method, so a team's own implementation may lack it. */
@@ -17,21 +18,13 @@ export function hasAfterCommit(plan: Plan): boolean {
     .some(
       (text) => /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes('function afterCommit('),
     );
-  return !isMissing && hasMethod(plan, 'afterCommit', ['Outbox.php', 'Scope/Scopes.php']);
+  return !isMissing && supports(context.workspace, context.service, 'phpAfterCommit');
 }
 
-function hasMethod({ code }: Plan, name: string, files: readonly string[]): boolean {
-  const { workspace, service } = code.context;
-  return (
-    !hasSymfonyCode(workspace, service, 'outbox') ||
-    files.every((file) => readClass(workspace, service, file)?.includes(`function ${name}(`))
-  );
-}
-
-/** Refuses generated code that is too old, or lacks a file or a text in it. */
-export function requireGenerated(plan: Plan, file: string, text = ''): void {
+/** Refuses generated code that is too old, or lacks a file. */
+export function requireGenerated(plan: Plan, file: string): void {
   const { workspace, service } = plan.code.context;
-  const isMissing = readClass(workspace, service, file)?.includes(text) !== true;
+  const isMissing = readClass(workspace, service, file) === null;
   if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan)))
     plan.verdict.refuse(
       'no-outbox',

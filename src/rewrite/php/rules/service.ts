@@ -1,9 +1,10 @@
-import { hasSymfonyCode, takesReadCommitted } from '../../../generate/symfony/application.js';
+import { hasSymfonyCode } from '../../../generate/symfony/application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { findOuterUsers } from '../../../workspace/php-sources.js';
 import { checkKernelWiring } from './kernels.js';
 import { describeSubject, type Plan } from './plan-state.js';
 import { checkTenantTables } from './tenants.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** Refuses a service that lacks the generated class, or cannot have it. */
 export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
@@ -29,7 +30,7 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
       `'${service.outbox}' has no class for the ${role}. Run 'outboxify migration ${role} --write'.`,
     );
-  else if (isReadCommitted && !takesReadCommitted(workspace, service, role))
+  else if (isReadCommitted && !supports(workspace, service, 'isolation'))
     verdict.refuse(
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,

@@ -131,7 +131,7 @@ export function stepsBelow(steps: readonly Step[], call: Level): readonly Step[]
 
 export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string): void {
   requireGenerated(plan, 'Routing/ConfirmedCalls.php');
-  requireGenerated(plan, 'Outbox.php', 'function publishWith(');
+  requireGenerated(plan, 'ClientCall.php');
   if (call.route !== null) checkPortInKernels(plan, call.route.owner);
   const isAmqp = bus !== 'enqueue' && stepsBelow(plan.steps, call).length === 0;
   plan.verdict.ask(

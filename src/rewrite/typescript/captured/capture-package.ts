@@ -33,8 +33,6 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
   const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : '';
-  if (shape !== '')
-    for (const stem of ['buses/call', 'relay/call-publisher']) edits.needNewer(call, stem, 'hasCallback', name);
   const bus = `callBus(${quoted(style, name)}${bodyAt === 0 && shape === '' ? '' : `, ${bodyAt}`}${shape}), `;
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);

@@ -2,7 +2,6 @@ import { isForOutbox, type Finding, type Subscriber } from '../../../core/findin
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { readCodeFile } from '../../../generate/code/language.js';
 import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
 import { findMessageType } from '../trace/message-type.js';
 import { guarded, refuse } from '../../engine/refusal.js';
@@ -167,11 +166,6 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     verdict.refuse(
       'no-inbox',
       `'${context.service.outbox}' has no inbox code yet. Run 'outboxify migration inbox --write'.`,
-    );
-  if (readCodeFile(context.workspace, context.service, 'scope')?.includes('runScope') === false)
-    verdict.refuse(
-      'no-inbox',
-      `The code in '${context.service.outbox}' is too old for this inbox. Run 'outboxify update --write'.`,
     );
   if (events.length > 0 && verdict.reasons.length === 0) checkOutbox(context, verdict);
   edits.need(span.fn, 'withInbox', 'with-inbox');

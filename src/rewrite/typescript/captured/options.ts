@@ -1,6 +1,5 @@
 import { quoted, type TextStyle } from '../../../editing/style.js';
 import type { ScopeEvent } from './routes.js';
-import { readCodeFile } from '../../../generate/code/language.js';
 import { followsWrite, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
 import { checkThrows } from '../rules/failure-rules.js';
@@ -12,6 +11,7 @@ import { describe, fileOf, isQuery, levelsOf, type Step } from '../trace/trace.j
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 import { framesOf } from '../trace/step-index.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** What a span needs of its transaction. */
 export interface TransactionNeeds extends Remedies {
@@ -32,7 +32,7 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
   const savepoints = catches || (keeps && service.database !== 'mongodb');
   // Behind a savepoint, a `catch` could keep the record of a deadlock. On MongoDB, a conflict always fails the whole scope.
   const { isReadCommitted, retry } = checkSharedTransaction(state, keeps && service.database !== 'mongodb');
-  if (isReadCommitted && readCodeFile(workspace, service, 'scope')?.includes('.isolation') === false)
+  if (isReadCommitted && !supports(workspace, service, 'isolation'))
     state.verdict.refuse(
       'no-outbox',
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,

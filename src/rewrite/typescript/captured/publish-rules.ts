@@ -87,7 +87,7 @@ export function capturePublishes(state: ScopeState): Captured {
     if (isCall) capturePackagePublish(state, step);
     if (block === null && !step.isCaptured) keepOptionalChain(state, step);
     if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
-    if (step.bus.isRequest === true) edits.needNewer(step.call, 'legacy-send', 'watchRequest', step.bus.name);
+    if (step.bus.isRequest === true) edits.needNewer(step.call, 'sendNotes', step.bus.name);
     if (block === null) edits.wrap(receiverOf(step), 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);

@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../../core/config.js';
 import type { Edit } from '../../../core/edit.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { codeFile, findCodeFile, outboxLanguage, readCodeFile } from '../../../generate/code/language.js';
+import { codeFile, findCodeFile, outboxLanguage } from '../../../generate/code/language.js';
 import { renderLibraryFiles } from '../../../generate/code/library.js';
 import type { RouteImport } from '../../../generate/code/route-file.js';
 import { renderSupportFiles } from '../../../generate/code/support-files.js';
@@ -30,6 +30,7 @@ import { importOf } from '../trace/client-source.js';
 import { isRuntimeFile } from '../../../workspace/layout.js';
 import { isExported } from '../../../workspace/entry.js';
 import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
+import { supports, type Feature } from '../../../generate/code/api-level.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
@@ -178,17 +179,17 @@ export class ScopeEdits implements SpanEdits {
   canNoteSend(at?: ts.Node): boolean {
     const { workspace, service } = this.code.context;
     const older = [service, ...(at === undefined ? [] : [this.ownerOf(fileOf(at), true)])].find(
-      (owner) => readCodeFile(workspace, owner, 'capture')?.includes('notesSend') === false,
+      (owner) => !supports(workspace, owner, 'sendNotes'),
     );
     if (older !== undefined) this.verdict.notes.add(olderCodeNote(older.outbox));
     return older === undefined;
   }
 
-  /** Refuses if a generated file, of the service or of the node's library, is there and lacks a text. */
-  needNewer(at: ts.Node, stem: string, text: string, name: string): void {
+  /** Refuses if the run time of the service, or of the node's library, lacks a feature. */
+  needNewer(at: ts.Node, feature: Feature, name: string): void {
     const { workspace, service } = this.code.context;
     for (const owner of new Set([service, this.ownerOf(fileOf(at), true)]))
-      if (readCodeFile(workspace, owner, stem)?.includes(text) === false)
+      if (!supports(workspace, owner, feature))
         this.verdict.refuse(
           'no-outbox',
           `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
@@ -219,7 +220,7 @@ export class ScopeEdits implements SpanEdits {
       !ts.findAncestor(declared, ts.isParameter);
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
-    const isForwarded = !/^[wW]ith(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
+    const isForwarded = !/^(?:[wW]ith(?:Out|In)box|sendAs)$/.test(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);
@@ -228,12 +229,12 @@ export class ScopeEdits implements SpanEdits {
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
-    const hasOlderBuses =
-      readCodeFile(this.code.context.workspace, owner, 'buses/message')?.includes('hashedAt') === false;
+    const has = (file: string): boolean => findCodeFile(workspace, owner, file) !== null;
     if (
-      hasOlderBuses &&
       NEEDS_NEWER_MESSAGE.test(stem) &&
-      findCodeFile(this.code.context.workspace, owner, stem) === null
+      has('buses/message') &&
+      !has(stem) &&
+      !supports(workspace, owner, 'jobAndCloudBuses')
     )
       this.verdict.refuse(
         'no-outbox',
@@ -282,11 +283,6 @@ export class ScopeEdits implements SpanEdits {
     if (!this.code.isJoined) this.load(handler, 'enlist');
     // An earlier rewrite may have edited the library, for a service that gets it in another way.
     for (const file of shared) if (workspace.read(file)?.includes('/outbox') === true) this.ownerOf(file, true);
-    if (readCodeFile(workspace, service, 'scope')?.includes('outboxify.runtime') === false)
-      this.verdict.refuse(
-        'shared-library',
-        `The code in '${service.outbox}' is too old for a shared library to reach. Run 'outboxify update --write'.`,
-      );
   }
 
   /** Returns the generated files that the imports need and that are missing. */

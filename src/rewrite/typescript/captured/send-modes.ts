@@ -80,7 +80,7 @@ function wrap(
 ): void {
   const { node } = topOf(step);
   const names = routes.map(({ route }) => route.name).join(', ');
-  edits.needNewer(node, 'capture', names === '' ? 'function sendAs' : 'ownRoutes', 'sendAs');
+  edits.needNewer(node, 'sendModes', 'sendAs');
   edits.wrap(
     node,
     'sendAs',

@@ -1,29 +1,26 @@
 /** Writes that bypass the usual methods of their driver. Only a joined pool with a run time of 0.4.0 or later reaches them. */
-import { readCodeFile } from '../../../generate/code/language.js';
 import { callsIn } from '../../../editing/ast.js';
 import { describe, isWrite } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
+import { supports } from '../../../generate/code/api-level.js';
 
-/** By `module:Type.method`: the generated file that joins the write, and a word that its older versions lack. */
-const JOINED_BY: Readonly<Record<string, readonly [stem: string, word: RegExp]>> = {
-  'mysql2:PreparedStatementInfo.execute': ['pool/client', /\bprepare\b/],
-  'mongodb:BulkOperation.execute': ['pool/mongodb-client', /BulkOp/],
-  'mongodb:MongoClient.bulkWrite': ['pool/mongodb-client', /BulkOp/],
-  'postgres:Sql.file': ['pool/postgres-js', /[.']file\b/],
-};
+const INDIRECT_WRITES = new Set([
+  'mysql2:PreparedStatementInfo.execute',
+  'mongodb:BulkOperation.execute',
+  'mongodb:MongoClient.bulkWrite',
+  'postgres:Sql.file',
+]);
 
 export function checkIndirectWrites({ code, steps, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   for (const call of steps.filter(isWrite).flatMap(({ node }) => callsIn(node))) {
     const callee = code.resolved(call)?.callee;
-    const join =
-      callee?.kind === 'external'
-        ? JOINED_BY[`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`]
-        : undefined;
-    if (join === undefined) continue;
-    const [stem, word] = join;
-    const text = readCodeFile(workspace, service, stem);
-    if (!code.isJoined || (text !== null && !word.test(text)))
+    if (
+      callee?.kind !== 'external' ||
+      !INDIRECT_WRITES.has(`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`)
+    )
+      continue;
+    if (!code.isJoined || !supports(workspace, service, 'indirectWrites'))
       verdict.refuse(
         'query-unsupported',
         `${describe(call)} would commit by itself with the code in '${service.outbox}'. Run 'outboxify update ${code.isJoined ? '' : '--join '}--write'.`,

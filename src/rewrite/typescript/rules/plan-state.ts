@@ -1,16 +1,16 @@
-import { oncePerObject, oncePerPair } from '../../../core/memo.js';
+import { oncePerObject } from '../../../core/memo.js';
 import type { Finding } from '../../../core/finding.js';
 import type { Choice } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
-import { readCodeFile } from '../../../generate/code/language.js';
 import { cannotFollow } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import type { Region } from '../trace/span.js';
 import { fileOf, rangeOf, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { indexOf } from '../trace/step-index.js';
+import { supports } from '../../../generate/code/api-level.js';
 
 /** What the rules of one rewrite work on. */
 export interface PlanState {
@@ -69,21 +69,12 @@ export function canCommitSoFar({
   kind,
   span,
 }: Pick<PlanState, 'code' | 'kind'> & { readonly span?: Region }): boolean {
-  return span?.isInTransaction !== true && supportsCommitSoFar(code, kind);
+  return span?.isInTransaction !== true && kind !== 'caller' && code.isJoined && supportsCommitSoFar(code);
 }
 
-const supportsCommitSoFar = oncePerPair((code: Code, kind: PlanState['kind']): boolean => {
-  const { workspace, service } = code.context;
-  const has = (name: string, text: string): boolean | undefined =>
-    readCodeFile(workspace, service, name)?.includes(text);
-  if (kind === 'caller' || !code.isJoined || has('scope', 'commitSoFar') !== true) return false;
-  // Older code would commit the record of a delivery together with a part of its work.
-  return (
-    kind === 'handler' ||
-    (has('scope', 'isKept') === true &&
-      ['with-inbox', 'pool/joined-scope'].every((name) => has(name, 'hasFailed') ?? true))
-  );
-});
+const supportsCommitSoFar = oncePerObject(({ context }: Code): boolean =>
+  supports(context.workspace, context.service, 'commitSoFar'),
+);
 
 /** The id of a question about this handler, and about one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {

@@ -1,7 +1,6 @@
 /** The explicit form's edits that have a successful legacy send noted on its outbox row, for the cut-over. */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
-import { readCodeFile } from '../../../../generate/code/language.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -13,6 +12,7 @@ import { isJavaScript } from '../../../engine/languages.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
 import { generatedSpecifier } from '../../trace/generated-imports.js';
 import { importedFile } from '../../../../generate/code/table-code.js';
+import { supports } from '../../../../generate/code/api-level.js';
 
 export interface SendNote {
   /** The entity manager's property that holds its data source. Null: the send is not noted. */
@@ -26,7 +26,7 @@ export interface SendNote {
 export function planSendNote(edits: EditSet, site: PublishSite, context: CodemodContext): SendNote {
   const { workspace, service } = context;
   const { span, file, line } = site.finding.publish;
-  if (service.runtime === undefined && readCodeFile(workspace, service, 'store')?.includes('noteSendIn') !== true)
+  if (!supports(workspace, service, 'sendNotes'))
     return { dataSource: null, edit: null, followUps: [olderCodeNote(service.outbox)] };
   const isEditable = canImportOutbox(workspace, service, span.file) && !isJavaScript(span.file);
   const call = isEditable ? findCall(edits.open(span.file).source, span) : null;

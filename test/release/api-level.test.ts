@@ -1,0 +1,41 @@
+import { describe, expect, it } from 'vitest';
+import { detectApiLevel } from '../../src/generate/legacy/api-level.js';
+import { completeConfig, readConfig } from '../../src/workspace/config.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { API_LEVEL, readApiLevel } from '../../src/workspace/generated.js';
+import { run, runOk } from './command-line.js';
+import { copyProject, editFile, readText, secondRelease, symfonyRelease, thirdSymfonyRelease } from './fixture.js';
+
+function levelsOf(project: string): { recorded: number | undefined; detected: number } {
+  const workspace = openWorkspace(project, { exclude: [] });
+  const [service] = completeConfig(readConfig(project), workspace).services;
+  return { recorded: readApiLevel(workspace, service), detected: detectApiLevel(workspace, service) };
+}
+
+describe('the API level', () => {
+  it.each([
+    ['scope.ts', secondRelease, 'src/outbox'],
+    ['Scope/Scopes.php', symfonyRelease, 'src/Outbox'],
+  ])('rises with an update, unless the team keeps its old %s', async (name, release, outbox) => {
+    const project = copyProject({ release });
+    const file = `${outbox}/${name}`;
+    const edited = readText(project, file).replaceAll(';\n', '; // ours\n');
+    editFile(project, file, () => edited);
+    expect((await run(project, ['update', '--write'])).exitCode).toBe(1);
+    editFile(project, file, () => edited);
+    await runOk(project, ['update', '--write']);
+    expect(levelsOf(project)).toEqual({ recorded: undefined, detected: 2 });
+
+    const unedited = copyProject({ release });
+    await runOk(unedited, ['update', '--write']);
+    expect(levelsOf(unedited).detected).toBe(API_LEVEL);
+  });
+
+  it('does not rise when a command adds a file to an older run time', async () => {
+    const project = copyProject({ release: thirdSymfonyRelease });
+    expect(await runOk(project, ['migration', 'inbox', '--write'])).toMatchObject({ outcome: 'written' });
+    expect(levelsOf(project)).toEqual({ recorded: undefined, detected: 3 });
+    await runOk(project, ['update', '--write']);
+    expect(levelsOf(project).recorded).toBe(API_LEVEL);
+  });
+});
