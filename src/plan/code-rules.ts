@@ -84,6 +84,23 @@ export const poolNotJoined: CodeRule = {
   solution: 'Run `outboxify update --join --write`.',
 };
 
+export const runtimeEdited: CodeRule = {
+  id: 'runtime-edited',
+  title: 'A file of the run time has been edited',
+  severity: 'warning',
+  problem: 'Rewrites rely on the run time as it was written, and `update` refuses to replace an edited file.',
+  solution: 'Save what you need of the edit, then run `outboxify update --overwrite --write`.',
+};
+
+export const runtimeOutdated: CodeRule = {
+  id: 'runtime-outdated',
+  title: 'The run time is not that of this version',
+  severity: 'warning',
+  problem:
+    'The copy lacks a file, or another version of outboxify wrote it. It may lack fixes, and features that rewrites need.',
+  solution: 'Run `outboxify update --write`.',
+};
+
 export const schemaNotNamed: CodeRule = {
   id: 'schema-not-named',
   title: 'A service has a schema for each tenant, and its tables are named without one',
@@ -170,6 +187,8 @@ export const codeRules: readonly CodeRule[] = [
   publishUnresolved,
   ormNotSupported,
   poolNotJoined,
+  runtimeEdited,
+  runtimeOutdated,
   schemaNotNamed,
   migrationNotRead,
   indexNotSure,

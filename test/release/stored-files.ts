@@ -40,7 +40,10 @@ export function describeStoredFiles(release: Release): void {
 
     it('passes check', async () => {
       const hasScopes = release.version === '0.2.0' && !release.folder.endsWith('symfony');
-      const problems = hasScopes ? [{ rule: 'pool-not-joined', severity: 'warning' }] : [];
+      const problems = [...(hasScopes ? ['pool-not-joined'] : []), 'runtime-outdated'].map((rule) => ({
+        rule,
+        severity: 'warning',
+      }));
       expect(await runOk(copyProject({ release }), ['check'])).toMatchObject({ problems });
     });
 

@@ -35,7 +35,9 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    expect(await runOk(project, ['check'])).toMatchObject({ problems: [] });
+    expect(await runOk(project, ['check'])).toMatchObject({
+      problems: state === 'as it is' ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
+    });
     expect(await runOk(project, ['status'])).toMatchObject({
       services: [{ relay: true, cutOver: readCutOver(project) }],
     });

@@ -35,6 +35,7 @@ import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
+import { findRuntimeProblems } from './runtime.js';
 
 /** What one part of the check says. */
 export interface Part {
@@ -102,6 +103,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
         ...newFaults(faults, parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
         ...resolveServices(context.workspace, context.config).flatMap((each) => joinProblems(context.workspace, each)),
+        ...findRuntimeProblems(context),
         ...notRead,
       ],
       checked,

@@ -1,0 +1,69 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../../core/config.js';
+import { ToolError } from '../../core/errors.js';
+import { invocation } from '../../core/invocation.js';
+import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
+import { runtimeEdited, runtimeOutdated, type CodeRule } from '../../plan/code-rules.js';
+import type { KeyedProblem } from '../../plan/ratchet.js';
+import { generatedFile, readGenerated } from '../../workspace/generated.js';
+import { isRuntimeCode } from '../../workspace/layout.js';
+import { resolveServices } from '../../workspace/services.js';
+import type { CommandContext } from '../context.js';
+import { generatedLibraries } from '../update/libraries.js';
+import { renderAgain } from '../update/render.js';
+
+/** Warns of each edited file of a run time, and of each run time that differs from this version's. */
+export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
+  try {
+    const libraries = generatedLibraries(context).map(({ service }) => service);
+    const problems = [...resolveServices(context.workspace, context.config), ...libraries].flatMap((each) =>
+      compareRuntime(context, each),
+    );
+    // Services that share a run time find the same edits.
+    return [...new Map(problems.map((problem) => [problem.file, problem])).values()];
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    context.out.note(`The run time was not checked: ${error.message}`);
+    return [];
+  }
+}
+
+function compareRuntime(context: CommandContext, service: ServiceConfig): readonly KeyedProblem[] {
+  const generated = readGenerated(context.workspace, service);
+  if (generated === null) return [];
+  const problems: KeyedProblem[] = [];
+  const report = ({ id, severity }: CodeRule, file: string, text: { message: string; fix: string }): void => {
+    problems.push({
+      rule: id,
+      severity,
+      subject: 'code',
+      object: file,
+      file,
+      line: 1,
+      key: file,
+      handler: service.name,
+      ...text,
+    });
+  };
+  let isOutdated = false;
+  for (const { file, content } of renderAgain(context, service, generated)) {
+    if (!isRuntimeCode(service, file)) continue;
+    const recorded = generated.files.get(path.posix.relative(service.outbox, file));
+    const text = context.workspace.read(file);
+    if (text !== null && isSameCode(file, withLf(text), content)) continue;
+    // The team may edit and delete the files of a flat folder, so only its record counts.
+    if (service.runtime === undefined) isOutdated ||= recorded !== undefined && !isAsRecorded(file, recorded, content);
+    else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) isOutdated = true;
+    else
+      report(runtimeEdited, file, {
+        message: 'This file of the run time has been edited.',
+        fix: `Save what you need of the edit, then run '${invocation} update --overwrite --write'.`,
+      });
+  }
+  if (isOutdated)
+    report(runtimeOutdated, generatedFile(service), {
+      message: `The run time in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version.`,
+      fix: `Run '${invocation} update --write'.`,
+    });
+  return problems;
+}
