@@ -16,7 +16,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   frontends: ['ir'],
   adapters: [],
   analysis: reading,
-  editing: [...reading, ...code],
+  editing: reading,
   // A rewrite adds routes and files of the run time, so what renders them may not depend on it.
   rewrite: [...reading, 'editing', ...code],
   'generate/code': [...code, 'editing'],

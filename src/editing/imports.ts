@@ -3,7 +3,7 @@ import { isCode, type ModuleResolver } from '../ir/modules.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { ts } from '../core/typescript.js';
 import type { Edit } from '../core/edit.js';
-import { codeStyleOf } from '../generate/code/code-style.js';
+import { importStyleOf } from './import-style.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { joinPath } from '../workspace/paths.js';
 import { overlay } from '../workspace/workspace.js';
@@ -215,7 +215,7 @@ function importExtension({ workspace }: Project, from: string, to: string, sourc
   if (specifiers.length > 0 || !isTypeScript) return '';
   const folder = directoriesUp(from).find((each) => workspace.read(`${each}package.json`) !== null) ?? '';
   const root = joinPath(folder, '.');
-  const usual = codeStyleOf(workspace, { root }).importExtension;
+  const usual = importStyleOf(workspace, { root }).importExtension;
   // Only ES modules need `.js`.
   return usual === '.js' && !isNodeModule(workspace, root) ? '' : usual;
 }

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { planWiring } from '../../src/editing/symfony/wiring.js';
+import { planWiring } from '../../src/generate/symfony/plan-wiring.js';
 import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/generate/symfony/whitelist.js';
 import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';

@@ -8,7 +8,7 @@ import { describeStampRisk } from '../../generate/symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
-import { planWiring } from '../../editing/symfony/wiring.js';
+import { planWiring } from '../../generate/symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
 import { supports } from '../../generate/code/api-level.js';
 

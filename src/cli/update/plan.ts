@@ -17,7 +17,7 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { renderAgain } from './render.js';
-import { planWiring } from '../../editing/symfony/wiring.js';
+import { planWiring } from '../../generate/symfony/plan-wiring.js';
 import { sharersOf } from '../../generate/code/runtime-kind.js';
 import { withSettings } from '../../generate/code/settings.js';
 import { findInlineDatabase, withoutInlineDatabase } from '../../generate/legacy/inline-settings.js';

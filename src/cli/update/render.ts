@@ -26,7 +26,7 @@ import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
-import { planWiring } from '../../editing/symfony/wiring.js';
+import { planWiring } from '../../generate/symfony/plan-wiring.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'>;
 

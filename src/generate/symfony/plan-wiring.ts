@@ -3,13 +3,13 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { findResources, isForProduction } from '../../frontends/symfony/containers.js';
 import { globBase, isCoveredBy, isGlob } from '../../frontends/symfony/glob.js';
-import { usualWiring, type WiringFile } from '../../generate/symfony/wiring.js';
-import { classFile } from '../../generate/symfony/layout.js';
+import { usualWiring, type WiringFile } from './wiring.js';
+import { classFile } from './layout.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { addExclusion, addImport } from './config-edits.js';
+import { addExclusion, addImport } from '../../editing/symfony/config-edits.js';
 import { checkKernels, type CheckedKernel } from './kernel-needs.js';
 
 /** How the generated services get into every kernel that can run them, and stay out of the others. */

@@ -12,7 +12,7 @@ import {
   findSeparateConnection,
   MANAGER_INTERFACE,
 } from '../../frontends/symfony/entity-managers.js';
-import { findSymfonyObstacle } from '../../generate/symfony/application.js';
+import { findSymfonyObstacle } from './application.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** Why the generated services would not work in a kernel. */
