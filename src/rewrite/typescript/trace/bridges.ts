@@ -1,6 +1,6 @@
 import type { Finding, ResolvedCall } from '../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
-import { ts } from '../../../core/typescript.js';
+import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { describe } from './trace.js';

@@ -1,4 +1,4 @@
-import { ts } from '../../../core/typescript.js';
+import type { ts } from '../../../core/typescript.js';
 import { isAsync } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { isListValue } from './external-calls.js';

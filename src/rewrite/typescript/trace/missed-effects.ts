@@ -1,6 +1,6 @@
 import type { Finding, ResolvedCall } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
-import { ts } from '../../../core/typescript.js';
+import type { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
