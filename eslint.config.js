@@ -7,7 +7,7 @@ const sizes = {
 };
 
 export default tseslint.config(
-  { ignores: ['dist/', 'fixtures/', 'coverage/', 'demo/'] },
+  { ignores: ['dist/', 'packages/runtime/dist/', 'fixtures/', 'coverage/', 'demo/'] },
   // This one was written before bench/ was linted.
   { ignores: ['bench/faults/run.mjs'] },
   js.configs.recommended,

@@ -47,7 +47,7 @@ export default defineConfig({
           maxWorkers: '100%',
           testTimeout: 240_000,
           hookTimeout: 300_000,
-          include: ['test/**/*.test.ts'],
+          include: ['test/**/*.test.ts', 'packages/runtime/test/*.test.ts'],
           exclude: ['test/services/**', 'test/long/**', '**/node_modules/**'],
           globalSetup: [keeper],
           provide: { postgres: 'postgres-embedded' },

@@ -44,6 +44,8 @@ export interface ExplainOptions extends CommonOptions {
 export interface InitOptions extends CommonOptions, GitOptions {
   /** Replaces an existing `outboxify.json`. */
   readonly force?: boolean;
+  /** Whether services get a copy of the run time, or depend on its package. Missing: as configured, or else a copy. */
+  readonly runtime?: 'copy' | 'package';
   /** A new folder for one run time of several services; false: each gets its own. */
   readonly sharedRuntime?: string | false;
   /** Database of the services whose code does not show it. */

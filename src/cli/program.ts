@@ -104,6 +104,11 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('init'), dataFormats)
     .option('--force', 'replace an existing outboxify.json')
     .addOption(databaseOption())
+    .addOption(
+      new Option('--runtime <kind>', 'copy the run time, or depend on it')
+        .choices(['copy', 'package'])
+        .conflicts('sharedRuntime'),
+    )
     .option('--shared-runtime <folder>', 'put the run time of similar services into this new package or folder')
     .option('--no-shared-runtime', 'give each service a run time of its own')
     .action(run(commands.init));

@@ -6,6 +6,7 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import { findRange } from '../workspace/ranges.js';
 import type { Change } from '../workspace/sink.js';
 import type { CommandContext } from './context.js';
+import { usesPackage } from '../workspace/runtime-package.js';
 
 /** The package of a shared run time has to declare what its new files import. It gets the ranges that the services have. */
 export function declareRuntimeImports(
@@ -18,7 +19,7 @@ export function declareRuntimeImports(
 ): readonly Change[] {
   const texts = new Map<string, string>();
   for (const { root, runtime, runtimeImport } of services) {
-    if (runtime === undefined || runtimeImport === undefined) continue;
+    if (runtime === undefined || runtimeImport === undefined || usesPackage({ runtime })) continue;
     const manifest = joinPath(packageOf(workspace, runtime)?.root ?? '.', 'package.json');
     if (changes.some(({ file }) => file === manifest)) continue;
     const imported = changes

@@ -6,6 +6,7 @@ import { compilerOptions, programOf } from './compiler.js';
 import { acceptedByOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
 import { runtimesByImport } from '../workspace/shared-runtimes.js';
+import { packageName } from '../workspace/runtime-package.js';
 
 /** Messages of the syntax errors of a file. */
 export function syntaxErrors(source: ts.SourceFile): readonly string[] {
@@ -122,6 +123,7 @@ function hasInstall(workspace: Workspace, file: string): boolean {
       .find((names) => names.length > 0) ?? [];
   if (declared('devDependencies').includes('@types/node') && !isInstalled('@types/node')) return false;
   const dependencies = declared('dependencies');
+  if (dependencies.includes(packageName) && !isInstalled(packageName)) return false;
   return dependencies.length > 0 && dependencies.filter(isInstalled).length * 2 >= dependencies.length;
 }
 

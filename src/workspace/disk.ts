@@ -10,6 +10,7 @@ import { listFiles, type Listing } from './listing.js';
 import { findMonorepo } from './monorepo.js';
 import { isInside, joinPath, toPosix } from './paths.js';
 import { isBeside, type Surroundings, type Workspace } from './workspace.js';
+import { isPackageSource, readPackageSource } from './runtime-package.js';
 
 /** A larger file is generated or data; nobody writes a handler in it. */
 export const maximumFileSize = 2 * 1024 * 1024;
@@ -32,7 +33,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
     declarations: () => list().declarations,
     links: () => list().links,
     read(file) {
-      const answer = read(file);
+      const answer = isPackageSource(file) ? readPackageSource(file) : read(file);
       if (answer === null || typeof answer === 'string') return answer;
       skipped.set(file, answer);
       return null;

@@ -10,6 +10,7 @@ import { sharesRuntime, isRuntimeFile, isSettingsFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
+import { isPackageSource } from './runtime-package.js';
 
 /** The API level of this version's run time. Raise it when rewrites come to rely on something new in it. */
 export const API_LEVEL = 4;
@@ -104,7 +105,10 @@ export function writeGenerated(
     if (isRuntimeFile(service, joinPath(service.outbox, name)) && !isSettingsFile(name)) return checksumOf(text);
     return packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text);
   };
-  const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);
+  const texts = [...files]
+    .filter(([name]) => !isPackageSource(joinPath(service.outbox, name)))
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, text]) => [name, stored(name, text)]);
   const record = {
     schemaVersion: service.runtime === undefined ? 1 : 2,
     apiLevel,

@@ -5,6 +5,7 @@ import type { ServiceConfig } from '../core/config.js';
 import { isInFolder, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 import { recordedRuntime } from './shared-runtimes.js';
+import { usesPackage } from './runtime-package.js';
 
 export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
@@ -43,8 +44,8 @@ export function isRuntimeCode(service: Layout, file: string): boolean {
 /** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
 export function pathInLayout(service: Layout, name: string): string {
   const stem = name.replace(/\.[jt]s$/, '');
-  // Services that share a run time share its settings.
-  const isOwn = TEAM_FILES.test(stem) && !(isSettingsFile(name) && sharesRuntime(service));
+  // Services that share a copy of the run time share its settings.
+  const isOwn = TEAM_FILES.test(stem) && !(isSettingsFile(name) && sharesRuntime(service) && !usesPackage(service));
   if (service.runtime === undefined || isOwn) return joinPath(service.outbox, name);
   return joinPath(PER_SERVICE.test(stem) ? ownRuntime(service) : service.runtime, name);
 }

@@ -5,6 +5,7 @@ import { isInLibrary } from './package.js';
 import { joinPath } from './paths.js';
 import { findIn } from './style-tools.js';
 import type { Workspace } from './workspace.js';
+import { isPackageSource, packageName, packagePlace, usesPackage } from './runtime-package.js';
 
 export type RuntimePlace = Required<Pick<ServiceConfig, 'runtime'>> & Pick<ServiceConfig, 'runtimeImport'>;
 
@@ -13,17 +14,20 @@ export function recordedRuntime(workspace: Pick<Workspace, 'read'>, outbox: stri
   const text = workspace.read(joinPath(outbox, '.generated.json')) ?? '';
   if (!/"schemaVersion":\s*2\b/.test(text)) return null;
   const { runtime, runtimeImport } = toObject(parseLooseJson(text));
+  if (runtimeImport === packageName && String(runtime).endsWith(packagePlace.runtime)) return packagePlace;
   return {
     runtime: joinPath(outbox, typeof runtime === 'string' ? runtime : 'runtime'),
     ...(typeof runtimeImport === 'string' ? { runtimeImport } : {}),
   };
 }
 
-/** Returns the folders of the run times that services import by a package's name, by that specifier. */
+/** Returns the folders of the copies that services import by a package's name, by that specifier. */
 export function runtimesByImport(workspace: Workspace): ReadonlyMap<string, string> {
   const places = recordedOutboxes(workspace).flatMap((outbox) => recordedRuntime(workspace, outbox) ?? []);
   return new Map(
-    places.flatMap(({ runtime, runtimeImport }) => (runtimeImport === undefined ? [] : [[runtimeImport, runtime]])),
+    places.flatMap(({ runtime, runtimeImport }) =>
+      runtimeImport === undefined || usesPackage({ runtime }) ? [] : [[runtimeImport, runtime]],
+    ),
   );
 }
 
@@ -39,6 +43,7 @@ export function runtimeFileTest(workspace: Workspace): (file: string) => boolean
     .flatMap((file) => /^(.*\/)sql-names\.[jt]s$/.exec(file)?.[1] ?? [])
     .filter((folder) => findIn(workspace, folder, ['runtime-settings.ts', 'runtime-settings.js']) !== null);
   return (file) =>
+    isPackageSource(file) ||
     folders.some((folder) => file.startsWith(folder)) ||
     mixed.some((folder) => file.startsWith(folder) && isInLibrary(file.slice(folder.length)));
 }

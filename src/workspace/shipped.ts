@@ -5,6 +5,7 @@ import { isSettingsFile } from './layout.js';
 import { hasPackageFile, isInLibrary, runtimeSources } from './package.js';
 import { foldersUp, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
+import { isPackageSource, packagePlace } from './runtime-package.js';
 
 /** Returns the path of a shipped file within outboxify's package, or null if there is none of that name. */
 export function findShipped(name: string): string | null {
@@ -15,6 +16,7 @@ export function findShipped(name: string): string | null {
 /** Returns the folder of the run time if a file is a copy from the library. It also knows files that are yet to be written. */
 export function findRuntimeAround(workspace: Pick<Workspace, 'read'>, file: string): string | null {
   if (isSettingsFile(file)) return null;
+  if (isPackageSource(file)) return packagePlace.runtime;
   const { services } = toObject(parseLooseJson(workspace.read('outboxify.json') ?? ''));
   const stated = (Array.isArray(services) ? services : []).map((service) => toObject(service)['runtime']);
   const folder = foldersUp(joinPath(file, '..')).find((each) => /[/-]runtime$/.test(each) || stated.includes(each));

@@ -200,6 +200,7 @@ describe('a command line and the options it becomes', () => {
     ['relay --switch cdc --connect http://h:8083', 'relay', { ...usual, switch: 'cdc', connect: 'http://h:8083' }],
     ['init --shared-runtime libs/outbox', 'init', { ...usual, sharedRuntime: 'libs/outbox' }],
     ['init --no-shared-runtime', 'init', { ...usual, sharedRuntime: false }],
+    ['init --runtime package', 'init', { ...usual, runtime: 'package' }],
     ['update --join', 'update', { ...usual, join: true }],
     ['update --service orders --write', 'update', { ...usual, write: true, service: 'orders' }],
     [

@@ -34,7 +34,7 @@ describe('the packed package', () => {
 
   test('has every template, schema, page of a rule and codemod with its README', () => {
     const expected = [
-      ...filesBelow('packages'),
+      ...filesBelow('packages').filter((file) => !/^packages\/runtime\/(?:dist|test)\//.test(file)),
       ...filesBelow('templates'),
       ...filesBelow('schemas'),
       ...filesBelow('docs'),

@@ -6,6 +6,7 @@ import { isCode, isPath, packageName, type ModuleLinks } from '../../ir/modules.
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { specifiersOf } from './declarations.js';
+import { isPackageSource } from '../../workspace/runtime-package.js';
 
 interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
   /** The analysis has a model of the run time, so it reads only those of its files that other code imports. */
@@ -33,7 +34,8 @@ export function readReached(
     if (isRuntime?.(file) === true) continue;
     for (const specifier of specifiersOf(found)) {
       const target = resolve(specifier, file);
-      if (target !== null && (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target)))
+      if (target === null) continue;
+      if (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target) || isPackageSource(target))
         asked.add(target);
     }
   }

@@ -24,7 +24,9 @@ import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { analyseProject } from '../analyse.js';
+import { dependOnRuntime } from './runtime-dependency.js';
 import { shareRuntimes, withPlace } from './shared-runtime.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -54,10 +56,16 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   });
   const complete = detected.map((service) => {
     const earlier = kept.services.find(({ root }) => root === service.root);
-    const isKept = earlier?.runtime !== undefined && options.sharedRuntime !== false;
+    const isKept =
+      earlier?.runtime !== undefined &&
+      options.sharedRuntime !== false &&
+      !(options.runtime === 'copy' && usesPackage(earlier));
     return withMigrations(isKept ? withPlace(service, { ...earlier, runtime: earlier.runtime }) : service, workspace);
   });
-  const { services, ...sharing } = shareRuntimes(workspace, complete, options.sharedRuntime);
+  const { services, ...sharing } =
+    options.runtime === 'package'
+      ? dependOnRuntime(workspace, complete)
+      : shareRuntimes(workspace, complete, options.sharedRuntime);
   const config: Config = { ...kept, services: services.map(withoutUsualRuntime) };
   const changes = await withExemptions({ workspace, config }, [
     {
@@ -79,6 +87,8 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
       out.note(note);
   for (const note of sharing.notes) out.note(note);
+  for (const { name } of options.runtime === 'copy' ? services.filter(usesPackage) : [])
+    out.note(`'${name}' keeps the package, because its generated code imports it.`);
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;

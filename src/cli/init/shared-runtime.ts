@@ -15,8 +15,9 @@ import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { filesImportedBy, findRuntimeLibrary, type Group } from './runtime-library.js';
 import { planRuntimePackage, refuse } from './runtime-package.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
-interface Sharing {
+export interface Sharing {
   readonly services: readonly ServiceConfig[];
   readonly changes: readonly Change[];
   readonly notes: readonly string[];
@@ -83,14 +84,24 @@ export function withPlace(
 /** A run time serves one service in a process, so a package that another one loads keeps its own. */
 function canShare(workspace: Workspace, service: ServiceConfig): boolean {
   const { root, database } = service;
+  return (
+    hasCodeFor(service) &&
+    database !== null &&
+    root !== '.' &&
+    !usesPackage(service) &&
+    !isLoadedByOthers(workspace, service)
+  );
+}
+
+/** True for a library, and for an application that other code imports. */
+export function isLoadedByOthers(workspace: Workspace, { root }: ServiceConfig): boolean {
   const manifests = findManifests(workspace);
   const name = manifests.find((each) => each.root === root)?.name ?? '';
-  const isLoaded = manifests.some(({ dependencies }) => dependencies.has(name));
-  if (!hasCodeFor(service) || database === null || root === '.' || isLoaded) return false;
+  if (manifests.some(({ dependencies }) => dependencies.has(name))) return true;
   const mentioning = projectOf(workspace).filesMentioning(path.posix.basename(root));
   return (
-    applicationRoots(workspace).includes(root) &&
-    !mentioning.some(
+    !applicationRoots(workspace).includes(root) ||
+    mentioning.some(
       (file) => !isInFolder(file, root) && filesImportedBy(workspace, file).some((each) => isInFolder(each, root)),
     )
   );

@@ -42,6 +42,7 @@ import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { findOtherKind } from '../../generate/code/runtime-kind.js';
 import { renderSymfonyTest } from '../../generate/symfony/place.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -148,7 +149,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
                 isNew: !plan.isThere,
                 command: plan.command,
                 notes: compiler.followUps.map(({ message }) => message),
-                runtime: plan.code.length > 0 ? service.runtime : undefined,
+                runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
               }),
               [...plan.followUps, ...tenants.followUps, ...symfony.followUps],
             ),

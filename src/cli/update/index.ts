@@ -21,6 +21,7 @@ import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from './plan.js';
 import { followCreatedFiles } from './undo-records.js';
 import { chain, withChanges } from '../join.js';
+import { findPackageUpgrade } from '../../generate/code/package-limits.js';
 import { sharesRuntime } from '../../workspace/layout.js';
 import { findOtherKind } from '../../generate/code/runtime-kind.js';
 
@@ -78,7 +79,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
   const all = await withExemptions({ ...context, config }, chain(planned, records));
-  const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
+  const steps = plans.flatMap(({ service, changes }) => [
+    ...findDeploySteps(workspace, service, changes),
+    ...findPackageUpgrade(changes),
+  ]);
   const outcome = {
     ...(await saveChanges(
       context,

@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
+import { UsageError } from '../../core/errors.js';
 import { readConfig } from '../../workspace/config.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import { ownRuntime, withoutRuntime } from '../../workspace/layout.js';
@@ -10,6 +11,7 @@ import type { UpdateOptions } from '../options.js';
 import { planNodeMove } from './move-node.js';
 import { planUpdate, type UpdatePlan } from './plan.js';
 import { planSymfonyMove } from '../../generate/legacy/symfony/move.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** Returns the service with its run time where it belongs; null if it is there. */
 export function findMove(
@@ -23,6 +25,13 @@ export function findMove(
   const stated = readConfig(cwd, options.config).services.find(({ root }) => root === service.root);
   const { runtime = ownRuntime(service), runtimeImport } = stated ?? service;
   if (runtime === service.runtime) return null;
+  if (usesPackage(service) || usesPackage({ runtime })) {
+    if (options.moveRuntime !== true) return null;
+    throw new UsageError(`The run time of '${service.name}' cannot be moved between a copy and the package.`, {
+      code: 'option-not-possible',
+      hint: "Restore its 'runtime' and 'runtimeImport' in outboxify.json.",
+    });
+  }
   return { ...withoutRuntime(service), runtime, ...(runtimeImport === undefined ? {} : { runtimeImport }) };
 }
 

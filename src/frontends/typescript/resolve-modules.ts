@@ -15,6 +15,7 @@ import {
   type WorkspacePackage,
 } from './package-entries.js';
 import { endingFinder } from './path-endings.js';
+import { findPackageSource, packagePlace } from '../../workspace/runtime-package.js';
 
 /** What has code comes before what only declares. */
 const EXTENSIONS = ['.ts', '.tsx', '.mts', '.cts', '.js', '.jsx', '.mjs', '.cjs', '.d.ts'];
@@ -62,7 +63,7 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
   /** What a name means depends on the compiler's paths for the folder, on nothing else. */
   const resolveName = (specifier: string, config: PathConfig | null): string | null => {
     const mapped = config === null ? null : firstFile(find, pathsOf(config, specifier));
-    return mapped ?? throughPackages(find, packages, specifier);
+    return findPackageSource(specifier) ?? mapped ?? throughPackages(find, packages, specifier);
   };
   const endingWith = endingFinder(workspace);
   const resolveIn = (directory: string, specifier: string): string | null => {
@@ -110,6 +111,7 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
       const config = configOf(directory);
       if (config !== null && pathsOf({ ...config, hasBaseUrl: false }, specifier).some(isOut)) return true;
       const name = packageName(specifier);
+      if (name === packagePlace.runtimeImport) return false;
       const version = versionOf(name);
       if (packages.has(name) || (version === null && config !== null && isMapped(config, specifier))) return true;
       return version === null

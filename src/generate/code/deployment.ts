@@ -9,6 +9,7 @@ import { withFileNames } from './javascript/convert.js';
 import { outboxLanguage } from './language.js';
 import { relayCommand } from './relay-command.js';
 import { packageOf } from './relay-entry.js';
+import { isPackageSource } from '../../workspace/runtime-package.js';
 
 const units = [
   'outbox-relay.service',
@@ -44,7 +45,7 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
           file: joinPath(service.runtime, 'relay/README.md'),
           content: withFileNames(readTemplate('outbox/relay/README.md'), { language }),
         },
-  ];
+  ].filter(({ file }) => !isPackageSource(file));
 }
 
 /** Returns the script that purges both tables, and the units that run it daily from `home`, as the relay's do. */

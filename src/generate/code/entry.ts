@@ -7,7 +7,8 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { extensionOf, outboxLanguage } from './language.js';
-import { specifierInLayout, withoutExtension } from './layout.js';
+import { importSettings, specifierInLayout, withoutExtension } from './layout.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** Names that the entry is to export, and their file in the flat layout, without its extension. */
 export interface Exported {
@@ -35,11 +36,13 @@ export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: 
   if (service.runtime === undefined || wanted.length === 0) return [];
   const file = entryFile(workspace, service);
   const before = workspace.read(file);
-  const { language, quotes, importExtension } = codeStyleOf(workspace, service);
+  const style = codeStyleOf(workspace, service);
+  const { language, quotes, importExtension } = style;
   const [first] = exportsIn(before ?? '');
   const sample = before?.slice(first?.start, first?.end) ?? (quotes === 'double' ? '";' : "';");
   const [quote, semicolon] = [sample.includes('"') ? '"' : "'", sample.includes(';') ? ';' : ''];
   let text = before ?? (language === 'cjs' ? `${quote}use strict${quote};\n\n${HEAD}` : HEAD);
+  if (before === null && usesPackage(service)) text += `${importSettings(service, file, style)}\n`;
   for (const { stem, names } of wanted) {
     // The shared join takes the place of the service's own.
     if (stem === 'join-shared') text = withoutExports(text, ({ specifier }) => /\/join(?:\.[jt]s)?$/.test(specifier));

@@ -32,7 +32,7 @@ export function renderJoinFiles(
     ...(service.runtime === undefined ? ['enlist.ts'] : []),
     ...(pool === null ? [] : ['join-shared.ts']),
   ]);
-  return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style));
+  return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style), style);
 }
 
 /** Returns the export of `joinPool`, if these files have it. */

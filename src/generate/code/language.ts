@@ -5,6 +5,7 @@ import { isOfTests, joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { whileUnchanged } from '../../workspace/while-unchanged.js';
 import { findEntry } from '../../workspace/entry.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** TypeScript, or JavaScript as ES modules or as CommonJS. */
 export type Language = 'ts' | 'esm' | 'cjs';
@@ -17,7 +18,8 @@ const commonJsSyntax = /\brequire\(|\bmodule\.exports\b|^exports\./m;
 
 /** Returns the language of a service's generated code: that of the code it has already, else that of its sources. */
 export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Placed): Language => {
-  const present = ['rows', 'store', 'inbox'].map((name) => findCodeFile(workspace, service, name)).find(Boolean);
+  const names = usesPackage(service) ? ['runtime-settings'] : ['rows', 'store', 'inbox'];
+  const present = names.map((name) => findCodeFile(workspace, service, name)).find(Boolean);
   if (present?.endsWith('.ts') === true) return 'ts';
   if (present != null) return moduleSyntax.test(workspace.read(present) ?? '') ? 'esm' : 'cjs';
   const files = filesIn(workspace, service.root).filter((file) => /\.[cm]?[jt]sx?$/.test(file));

@@ -51,7 +51,11 @@ export function renderOutboxFiles(
 
 /** Returns templates and all that they import, in the service's language and layout. */
 export function renderWithImports(surroundings: Surroundings, names: readonly string[]): NewFile[] {
-  return inLayout(surroundings.service, inLanguage(placeWithImports(surroundings, names), surroundings.style));
+  return inLayout(
+    surroundings.service,
+    inLanguage(placeWithImports(surroundings, names), surroundings.style),
+    surroundings.style,
+  );
 }
 
 /** Places templates, named as in the outbox folder, and all that they import. The result is TypeScript. */
@@ -118,7 +122,7 @@ export function placeTemplate(surroundings: Surroundings, { template, target }: 
 
 function readSource({ service, tables, style }: Surroundings, template: string): string {
   const name = template.slice('outbox/'.length);
-  if (name === 'runtime-settings.ts') return renderSettings(service, tables);
+  if (name === 'runtime-settings.ts') return renderSettings(service, tables, style);
   if (name === 'current-settings.ts') return settingsLink;
   const isUntraced = name === 'trace-context.ts' && tables.traceparent !== true;
   const text = readTemplate(isUntraced ? template : forLibraries(template, style));

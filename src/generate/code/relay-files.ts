@@ -71,7 +71,7 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   }
   files.push(...placeWithImports({ service, tables, style }, [...outer]));
   files.sort((a, b) => (a.file < b.file ? -1 : 1));
-  return inLayout(service, inLanguage(files, style));
+  return inLayout(service, inLanguage(files, style), style);
 }
 
 function placeRelayFile(

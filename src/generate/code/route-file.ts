@@ -64,7 +64,7 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
     '',
   ];
   const typed = { file: joinPath(folder, `${stem}.ts`), content: adapt(lines.join('\n'), style) };
-  return inLayout(service, inLanguage([typed], style))[0] ?? typed;
+  return inLayout(service, inLanguage([typed], style), style)[0] ?? typed;
 }
 
 /** Returns the name of a route's file: `order-placed` for `order.placed`. */

@@ -6,7 +6,9 @@ import { isNodeModule } from '../../workspace/module-kind.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasScope, upgradeCommand } from './delivery.js';
+import { findPackageObstacle } from './package-limits.js';
 import { hasTableCode } from './table-code.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** Returns a key that two services have in common if the same run time is written for them. */
 export function runtimeKind(workspace: Workspace, service: ServiceConfig): string {
@@ -14,12 +16,13 @@ export function runtimeKind(workspace: Workspace, service: ServiceConfig): strin
   return JSON.stringify([service.orm, service.database, isNodeModule(workspace, service.root), style]);
 }
 
-/** Returns the other services that have generated code and use the run time of this one. */
+/** Returns the other services that have generated code and use this one's copy of the run time. */
 export function sharersOf(
   workspace: Workspace,
   all: readonly ServiceConfig[],
   service: ServiceConfig,
 ): ServiceConfig[] {
+  if (usesPackage(service)) return [];
   return all
     .filter(({ runtime, outbox }) => sharesRuntime(service) && runtime === service.runtime && outbox !== service.outbox)
     .flatMap((other) => {
@@ -32,7 +35,12 @@ export function sharersOf(
 export function findOtherKind(workspace: Workspace, all: readonly ServiceConfig[], service: ServiceConfig): Reason[] {
   // The relay's claim names the column, and is written once for all.
   if (sharesRuntime(service) && hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service)) {
-    const message = `The outbox of '${service.name}' has no column 'delivery', which a shared run time needs. Run '${upgradeCommand(service)}'.`;
+    const message = `The outbox of '${service.name}' has no column 'delivery', which ${usesPackage(service) ? "the run time's package" : 'a shared run time'} needs. Run '${upgradeCommand(service)}'.`;
+    return [{ code: 'runtime-differs', message }];
+  }
+  const obstacle = usesPackage(service) ? findPackageObstacle(workspace, service) : null;
+  if (obstacle !== null) {
+    const message = `${obstacle} Upgrade it, or run 'outboxify init --force --runtime copy' before the set-up.`;
     return [{ code: 'runtime-differs', message }];
   }
   const other = sharersOf(workspace, all, service).find(

@@ -13,6 +13,7 @@ import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layou
 import { withoutExtension } from './layout.js';
 import { exportedStems } from './entry.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
+import { isPackageSource } from '../../workspace/runtime-package.js';
 
 /** Returns templates such as `buses/kafkajs.ts` and those that they import, except those that the service has. */
 export function renderSupportFiles(
@@ -23,6 +24,7 @@ export function renderSupportFiles(
 ): NewFile[] {
   const style = codeStyleOf(workspace, service);
   const has = (name: string): boolean =>
+    isPackageSource(pathInLayout(service, name)) ||
     workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
   return renderWithImports({ service, tables, style, has }, templates);
 }

@@ -7,6 +7,7 @@ import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { findCall, lineOf, walk } from '../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../editing/project.js';
 import { pathInLayout } from '../../../workspace/layout.js';
+import { packageName, usesPackage } from '../../../workspace/runtime-package.js';
 
 const ASSERTION = /^(?:await\s+)?(?:expect|verify|(?:\w+\.)?assert)\b|\.should\b/;
 /** These still hold without the publish. */
@@ -31,7 +32,7 @@ export function helpWithTests(
   if (places.length === 0) return { followUps: [], newFiles: [] };
   const hasDatabase = findCodeFile(workspace, service, 'database') !== null;
   const advice = hasDatabase
-    ? `Check the stored event instead, with 'storedEvents' of '${pathInLayout(service, 'stored-events')}'.`
+    ? `Check the stored event instead, with 'storedEvents' of '${usesPackage(service) ? `${packageName}/stored-events` : pathInLayout(service, 'stored-events')}'.`
     : 'Check the row in the outbox instead.';
   return {
     followUps: [

@@ -1,11 +1,11 @@
 import { KafkaContext, NatsContext, RmqContext } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
-import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
-import { NatsHeaders } from '../../packages/runtime/src/buses/nats-headers.js';
-import { redisStreamBus } from '../../packages/runtime/src/buses/redis.js';
-import { messageIdOf } from '../../packages/runtime/src/message-id.js';
-import { toCapturedEmit } from '../../packages/runtime/src/relay/nest-captured.js';
-import type { CapturedOutboxMessage } from '../../packages/runtime/src/relay/publisher.js';
+import { amqpBus } from '../src/buses/amqplib.js';
+import { NatsHeaders } from '../src/buses/nats-headers.js';
+import { redisStreamBus } from '../src/buses/redis.js';
+import { messageIdOf } from '../src/message-id.js';
+import { toCapturedEmit } from '../src/relay/nest-captured.js';
+import type { CapturedOutboxMessage } from '../src/relay/publisher.js';
 
 const id = '0199a1b2-0000-7000-8000-00000000000a';
 const other = '0199a1b2-0000-7000-8000-00000000000b';

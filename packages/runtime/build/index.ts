@@ -1,0 +1,65 @@
+// The package's entry. A copy of the run time has none, because it holds only the variants that its project uses.
+import type { RuntimeSettings } from './current-settings.js';
+
+/** A data layer, a dialect, or a library for metrics or traces. It loads its own variants of the run time's modules. */
+export interface Adapter<Kind extends string = string> {
+  readonly kind: Kind;
+  readonly name: string;
+  readonly modules: Readonly<Record<string, (() => unknown) | undefined>>;
+}
+
+export interface Configuration extends Omit<RuntimeSettings, 'name'> {
+  /** The oldest version of this package that the project's code runs on. */
+  readonly minVersion?: string;
+  readonly dataLayer: Adapter<'dataLayer'>;
+  readonly dialect: Adapter<'dialect'>;
+  readonly metrics?: Adapter<'metrics'>;
+  readonly tracing?: Adapter<'tracing'>;
+}
+
+/** Importing a data layer adds its `Database` and `Transaction` types here. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type
+export interface DataLayers {}
+
+// eslint-disable-next-line @typescript-eslint/no-require-imports
+const { version } = require('../package.json') as { readonly version: string };
+/** All instances of the package in a process share their state, so their settings are compared through a global. */
+const firstSettings = Symbol.for('outboxify.settings.v1');
+let current: Configuration | undefined;
+
+/** Call this before any other module of the package is loaded. A further call must give the same settings. */
+export function configure(given: Configuration): void {
+  const { minVersion = version, ...settings } = given;
+  if (version.localeCompare(minVersion, 'en', { numeric: true }) < 0)
+    fail(`version ${version} is installed, but this project needs ${minVersion} or later. Update the dependency.`);
+  for (const kind of ['dataLayer', 'dialect'] as const)
+    if (given[kind]?.kind !== kind) fail(`configure() needs '${kind}', imported from this package.`);
+  for (const key of ['outbox', 'inbox', 'schema', 'columns'] as const)
+    if (given[key] === undefined) fail(`configure() needs '${key}'.`);
+  const first = (Reflect.get(globalThis, firstSettings) ?? settings) as object;
+  const differing = Object.keys({ ...first, ...settings }).filter(
+    (key) => JSON.stringify(Reflect.get(first, key)) !== JSON.stringify(Reflect.get(settings, key)),
+  );
+  if (differing.length > 0)
+    fail(
+      `this process has two configurations, which differ in '${differing.join("', '")}'. Run each service in a process of its own.`,
+    );
+  Reflect.set(globalThis, firstSettings, first);
+  current = given;
+}
+
+/** Returns what `configure` was given. */
+export function configuration(): Configuration {
+  return current ?? fail("it was loaded before configure(). Import the service's 'outbox/runtime-settings' first.");
+}
+
+/** Loads the configured variant of a module. The data layer's variant takes precedence over the dialect's. */
+export function loadVariant(name: string, fallback?: () => unknown): unknown {
+  const { dataLayer, dialect, metrics, tracing } = configuration();
+  const load = [dataLayer, dialect, metrics, tracing].map((each) => each?.modules[name]).find(Boolean) ?? fallback;
+  return load === undefined ? fail(`'${name}' does not exist for ${dataLayer.name} on ${dialect.name}.`) : load();
+}
+
+function fail(problem: string): never {
+  throw new Error(`@outboxify/runtime: ${problem}`);
+}

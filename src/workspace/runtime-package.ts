@@ -1,0 +1,39 @@
+// A project may have the run time as a dependency. Commands treat it as a shared run time that has every file already. They read
+// its sources from outboxify itself, so it need not be installed.
+import path from 'node:path';
+import { shellWord } from '../core/invocation.js';
+import type { ServiceConfig } from '../core/config.js';
+import { isInLibrary, packageRoot, readPackageFile, runtimeSources } from './package.js';
+
+export const packageName = '@outboxify/runtime';
+
+/** The `runtime` and `runtimeImport` of a service that uses the package. */
+export const packagePlace = { runtime: `node_modules/${packageName}/src`, runtimeImport: packageName } as const;
+
+/** Returns the command that builds the package's tarball. */
+export function packCommand(): string {
+  return `npm pack ${shellWord(path.join(packageRoot(), runtimeSources, '..'))}`;
+}
+
+export function usesPackage({ runtime }: Pick<ServiceConfig, 'runtime'>): boolean {
+  return runtime === packagePlace.runtime;
+}
+
+export function isPackageSource(file: string): boolean {
+  return file.startsWith(`${packagePlace.runtime}/`);
+}
+
+/** Returns the text of one of the package's TypeScript files, or null if there is no such file. */
+export function readPackageSource(file: string): string | null {
+  const name = file.slice(packagePlace.runtime.length + 1);
+  return name.endsWith('.ts') && isInLibrary(name)
+    ? readPackageFile(`${runtimeSources}/${name}`).replaceAll('\r\n', '\n')
+    : null;
+}
+
+/** Returns the source that a specifier such as `@outboxify/runtime/scope` stands for, or null. */
+export function findPackageSource(specifier: string): string | null {
+  if (!specifier.startsWith(`${packageName}/`)) return null;
+  const name = `${specifier.slice(packageName.length + 1)}.ts`;
+  return isInLibrary(name) ? `${packagePlace.runtime}/${name}` : null;
+}

@@ -1,0 +1,63 @@
+import { cpSync, existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+import { commitAll, git } from '../pack/install.js';
+import { temporaryProject } from '../project.js';
+import { run, runOk } from '../release/command-line.js';
+
+const init = ['init', '--runtime', 'package'];
+const manifest = (name: string, dependencies: object): string =>
+  JSON.stringify({ name, dependencies: { pg: '^8.0.0', amqplib: '^0.10.0', ...dependencies } });
+
+function example(name: string): string {
+  const root = temporaryProject({});
+  cpSync(`fixtures/apps/${name}`, root, { recursive: true });
+  git(root, 'init', '--quiet');
+  commitAll(root);
+  return root;
+}
+
+it('sets up in under 200 lines, and rewrites and undoes before the package is installed', async () => {
+  const root = example('library');
+  await runOk(root, init);
+  for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--write']);
+  commitAll(root);
+  expect(Number(/(\d+) insertions/.exec(git(root, 'diff', '--shortstat', 'HEAD~'))?.[1])).toBeLessThan(200);
+
+  await runOk(root, ['rewrite', 'lendBook', '--to', 'dual-publish', '--write']);
+  expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+  await runOk(root, ['check']);
+  await runOk(root, ['rewrite', 'lendBook', '--undo', '--write']);
+  expect(git(root, 'diff', 'src/loans.js', 'src/events.js')).toBe('');
+  expect(['node_modules', 'src/outbox/runtime'].filter((each) => existsSync(path.join(root, each)))).toEqual([]);
+});
+
+it('gives every service the tarball that one of them has', async () => {
+  const root = temporaryProject({
+    'package.json': '{ "workspaces": ["a", "apps/*"] }',
+    'a/package.json': manifest('a', { '@outboxify/runtime': 'file:../vendor/runtime.tgz' }),
+    'apps/b/package.json': manifest('b', {}),
+    'apps/b/main.js': '',
+  });
+  await runOk(root, init);
+  expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"file:../../vendor/runtime.tgz"');
+});
+
+it.each([
+  [{ typeorm: '^0.2.45' }, 'typeorm 0.3'],
+  [{ mongoose: '^6.0.0', pg: undefined }, 'mongoose 7'],
+  [{ jest: '^27.0.0' }, 'jest 28'],
+])('refuses %o', async (dependencies, needed) => {
+  const { exitCode, stdout, stderr } = await run(
+    temporaryProject({ 'main.js': '', 'package.json': manifest('a', dependencies) }),
+    init,
+  );
+  expect([exitCode, stdout + stderr]).toEqual([2, expect.stringContaining(needed)]);
+});
+
+it('refuses a service that has a copy', async () => {
+  const root = example('tickets');
+  await runOk(root, ['migration', 'inbox', '--write']);
+  const { exitCode, stdout, stderr } = await run(root, [...init, '--force']);
+  expect([exitCode, stdout + stderr]).toEqual([2, expect.stringContaining('has generated code already')]);
+});
