@@ -68,7 +68,7 @@ async function main() {
   let isWithinLimits = true;
   for (const [at, name] of names.entries()) {
     const url = await ask(stacks[name].engine === 'postgresql' ? 'postgres' : 'mariadb');
-    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2), { execArgv: ['--expose-gc'] });
+    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2), { execArgv: [...process.execArgv, '--expose-gc'] });
     child.on('exit', (code) => code !== 0 && process.exit(2));
     child.send({ name, url, hasMemoryRun: at === 0 });
     const [{ byHandMs, scope, dualPublish, pool, heapsMb }] = await once(child, 'message');

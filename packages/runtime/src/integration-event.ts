@@ -56,13 +56,22 @@ function toIsoTime(value: unknown): string {
 
 let lastTick = 0;
 let sequence = 0;
+let random = Buffer.alloc(0);
+
+/** Returns 16 random bytes. Asking the system for each id would cost more than all else in making it. */
+function nextRandomBytes(): Buffer {
+  if (random.length === 0) random = randomBytes(16 * 128);
+  const bytes = random.slice(0, 16);
+  random = random.slice(16);
+  return bytes;
+}
 
 /**
  * UUIDv7 (RFC 9562): sorts by time, and within one process and millisecond by a counter. By the fixed digits `b0c5-e1`,
  * another service tells this id from one of the application's own when it is copied into a new event.
  */
 function uuidv7(): string {
-  const bytes = randomBytes(16);
+  const bytes = nextRandomBytes();
   const now = Date.now();
   if (now > lastTick) {
     lastTick = now;
