@@ -42,19 +42,6 @@ export function installedVersion(workspace: Workspace, root: string, name: strin
   return null;
 }
 
-/** Returns the version of a package in the nearest lock file of npm, or its first in that of Yarn. */
-export function lockedVersion(workspace: Workspace, root: string, name: string): Version | null {
-  const inNpm = new RegExp(String.raw`^ {4}"(?:node_modules/)?${name}": \{\s+"version": "([^"]+)"`, 'm');
-  const inYarn = new RegExp(String.raw`^"?${name}@.*\s+version:? "?([\d.]+)`, 'm');
-  for (const folder of foldersUp(root)) {
-    const match =
-      inNpm.exec(workspace.read(joinPath(folder, 'package-lock.json')) ?? '') ??
-      inYarn.exec(workspace.read(joinPath(folder, 'yarn.lock')) ?? '');
-    if (match !== null) return toVersion(match[1]);
-  }
-  return null;
-}
-
 function toVersion(range: unknown): Version | null {
   const match = typeof range === 'string' ? /^[\^~>=v\s]*(\d+)(?:\.(\d+))?/.exec(range) : null;
   return match === null ? null : [Number(match[1]), Number(match[2] ?? 0)];

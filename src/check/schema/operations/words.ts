@@ -65,7 +65,3 @@ export function wordsFor(
     ? doctrinePostgresql
     : words[dialect];
 }
-
-export function wordsOf(dialect: Dialect): Words {
-  return words[dialect];
-}
