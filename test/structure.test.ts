@@ -21,6 +21,8 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   rewrite: [...reading, 'editing', ...code],
   'generate/code': [...code, 'editing'],
   'generate/symfony': [...code, ...reading, 'editing'],
+  // The upgrade of an existing table starts from what the checks find in it.
+  'generate/set-up': [...reading, 'editing', 'rewrite', 'generate', 'check'],
   generate: [...reading, 'editing', 'rewrite'],
   'check/schema': [],
   check: [...reading, 'plan'],

@@ -10,7 +10,7 @@ import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/styl
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
 import { declareRuntimeImports } from './runtime-dependencies.js';
-import { unignoreRuntimes } from './runtime-ignores.js';
+import { unignoreRuntimes } from '../generate/set-up/runtime-ignores.js';
 import { findRuntimeAround } from '../workspace/shipped.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;

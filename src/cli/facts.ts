@@ -7,7 +7,7 @@ import { notReadProblems } from '../plan/not-read.js';
 import { printable } from '../report/text.js';
 import { analyseProject } from './analyse.js';
 import { assertProject, assertServices, type CommandContext } from './context.js';
-import { neededFlags } from './migration/command.js';
+import { neededFlags } from '../generate/set-up/command.js';
 import { externalSubscribers } from './subscribers.js';
 
 /** Reads the code and tells how far the project is. */

@@ -9,11 +9,11 @@ import { isJoined } from '../workspace/joins.js';
 import { isInFolder } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
-import { overlay, type Workspace } from '../workspace/workspace.js';
+import { overlay } from '../workspace/workspace.js';
 import { analyseProject } from './analyse.js';
 import type { CommandContext } from './context.js';
-import { recordLibraries } from './update/libraries.js';
-import { editUndoRecords } from './update/undo-records.js';
+import { recordLibraries } from '../generate/update/libraries.js';
+import { editUndoRecords } from '../generate/update/undo-records.js';
 import { findEntry } from '../workspace/entry.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
@@ -82,18 +82,4 @@ export async function removeEnlistCalls(
   });
   const records = await editUndoRecords(workspace, (file, text) => (own.includes(file) ? edit(file, text) : text));
   return [...(await formatChanges(workspace, changes)), ...records];
-}
-
-/** Returns the changes of two steps, of which the second has seen the result of the first. */
-export function chain(first: readonly Change[], second: readonly Change[]): readonly Change[] {
-  const byFile = new Map(first.map((change) => [change.file, change]));
-  for (const change of second) {
-    const earlier = byFile.get(change.file);
-    byFile.set(change.file, earlier === undefined ? change : { ...change, before: earlier.before });
-  }
-  return [...byFile.values()];
-}
-
-export function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
-  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
 }

@@ -1,5 +1,5 @@
 import { analyse } from '../../src/analysis/analyse.js';
-import { planMigration } from '../../src/cli/migration/plan.js';
+import { planMigration } from '../../src/generate/set-up/plan.js';
 import { planJoin } from '../../src/generate/join/plan-join.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
 import { codeStyleOf } from '../../src/generate/code/code-style.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planMigration, type MigrationPlan } from '../../src/cli/migration/plan.js';
+import { planMigration, type MigrationPlan } from '../../src/generate/set-up/plan.js';
 import type { Config } from '../../src/core/config.js';
 import { createStatements } from '../../src/sql/create.js';
 import { outboxTable } from '../../src/sql/tables.js';

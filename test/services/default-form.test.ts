@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import { planMigration } from '../../src/cli/migration/plan.js';
+import { planMigration } from '../../src/generate/set-up/plan.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
 import { prepareInbox, prepareRewrite } from '../../src/rewrite/execute.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';

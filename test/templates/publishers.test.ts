@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { chooseTransports } from '../../src/cli/relay/transports.js';
+import { chooseTransports } from '../../src/generate/relay/transports.js';
 import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
 import { readTemplate } from '../../src/generate/code/files.js';
 import { chooseLeaders, leaders, leadersIn, onlyLeaders } from '../../src/generate/code/leaders.js';

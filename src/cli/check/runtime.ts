@@ -9,8 +9,8 @@ import { generatedFile, readGenerated } from '../../workspace/generated.js';
 import { isRuntimeCode } from '../../workspace/layout.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
-import { generatedLibraries } from '../update/libraries.js';
-import { renderAgain } from '../update/render.js';
+import { generatedLibraries } from '../../generate/update/libraries.js';
+import { renderAgain } from '../../generate/update/render.js';
 
 /** Warns of each edited file of a run time, and of each run time that differs from this version's. */
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {

@@ -3,10 +3,10 @@ import type { Reason } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { findPhpObstacle } from '../migration/code.js';
-import { completions } from '../migration/command.js';
-import { planMigration } from '../migration/plan.js';
-import { checkSymfonyCode } from '../migration/symfony.js';
+import { findPhpObstacle } from '../../generate/set-up/code.js';
+import { completions } from '../../generate/set-up/command.js';
+import { planMigration } from '../../generate/set-up/plan.js';
+import { checkSymfonyCode } from '../../generate/set-up/symfony.js';
 
 /** What `migration` would do for a PHP service that lacks the generated code. */
 export interface PhpSetup {

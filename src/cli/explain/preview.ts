@@ -49,7 +49,7 @@ export async function createPreview(
   );
   const { workspace: withOutbox, obstacles } = await addSymfonyCode(withNodeCode, complete, 'outbox');
   const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete, onProgress }, toVerify);
-  const { neededFlags } = await import('../migration/command.js');
+  const { neededFlags } = await import('../../generate/set-up/command.js');
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: complete }, withOutbox);
   const flags = new Map<ServiceConfig, string>();
@@ -198,8 +198,8 @@ async function expectSetUp(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
   role: 'outbox' | 'inbox',
 ): Promise<(service: ServiceConfig) => readonly Reason[]> {
-  const { completions } = await import('../migration/command.js');
-  const { planMigration } = await import('../migration/plan.js');
+  const { completions } = await import('../../generate/set-up/command.js');
+  const { planMigration } = await import('../../generate/set-up/plan.js');
   return oncePerObject((service: ServiceConfig) => {
     const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
     const [request] = hasSchema ? completions({ workspace, config, service, role, tool: null, database: null }) : [];

@@ -24,8 +24,8 @@ import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { analyseProject } from '../analyse.js';
-import { dependOnRuntime } from './runtime-dependency.js';
-import { shareRuntimes, withPlace } from './shared-runtime.js';
+import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
+import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */

@@ -4,8 +4,8 @@ import { joinExports } from '../../generate/code/join.js';
 import { routeStem } from '../../generate/code/route-file.js';
 import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
 import type { CommandContext } from '../context.js';
-import { chain, withChanges } from '../join.js';
-import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { chain, withChanges } from '../../workspace/changes.js';
+import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
 import { findingsOfService } from './route-slots.js';
 
 /** Adds the exports of the planned code to the module that handlers import. */

@@ -1,4 +1,5 @@
 import type { TablesConfig } from '../../core/config.js';
+import { UsageError } from '../../core/errors.js';
 import type { Reason } from '../../core/outcome.js';
 import { configFileName } from '../../workspace/config.js';
 import { changeConfig, type Answers } from '../../workspace/config-change.js';
@@ -90,4 +91,29 @@ export function keepAnswers(
       },
     ],
   };
+}
+
+/** What the flags of tables can't say of a collection. */
+const flags = {
+  schema: '--schema',
+  columns: '--columns',
+  partialIndex: '--partial-index',
+  partitions: '--partitions',
+  storage: '--storage',
+  traceparent: '--traceparent',
+  concurrently: '--concurrently',
+  tool: '--tool',
+  database: '--database',
+  db: '--db',
+} as const;
+
+export function assertForCollections(options: MigrationOptions): void {
+  const given = (Object.keys(flags) as (keyof typeof flags)[]).find(
+    (flag) => options[flag] !== undefined && options[flag] !== false,
+  );
+  if (given === undefined) return;
+  throw new UsageError(`'${flags[given]}' has no meaning for a collection of MongoDB.`, {
+    code: 'option-not-possible',
+    hint: "Leave it out; '--table', '--index', '--key', '--two-columns' and '--name' work.",
+  });
 }

@@ -2,8 +2,9 @@ import { joinCommand } from '../../plan/join-problems.js';
 import { canJoin } from '../../generate/code/join.js';
 import { findCodeFile } from '../../generate/code/language.js';
 import type { CommandContext } from '../context.js';
-import { chain, prepareJoin, withChanges } from '../join.js';
-import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { chain, withChanges } from '../../workspace/changes.js';
+import { prepareJoin } from '../join.js';
+import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 
 /** The first set-up of a service joins its pool, unless the service is to use the explicit form. */

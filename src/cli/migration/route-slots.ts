@@ -6,7 +6,7 @@ import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import type { CommandContext } from '../context.js';
-import { withChanges } from '../join.js';
+import { withChanges } from '../../workspace/changes.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
 /** Gives a new routes.ts a place for each event of the service. Only TypeORM's explicit form writes to that file. */

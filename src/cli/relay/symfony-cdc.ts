@@ -8,7 +8,7 @@ import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generat
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { RelayOptions } from '../options.js';
-import { recordFiles } from '../update/record.js';
+import { recordFiles } from '../../generate/update/record.js';
 import type { Delivery } from './cdc.js';
 
 /** Returns what Debezium is to deliver for a Symfony service, with the serializer that its consumers need. */

@@ -24,14 +24,14 @@ import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { externalSubscribers } from '../subscribers.js';
-import { recordFiles } from '../update/record.js';
+import { recordFiles } from '../../generate/update/record.js';
 import { runConnector } from './cdc.js';
 import { withoutInbox } from './gate.js';
-import { olderCode } from './older-code.js';
-import { describeOrder, findOrderedKinds } from './order.js';
+import { olderCode } from '../../generate/relay/older-code.js';
+import { describeOrder, findOrderedKinds } from '../../generate/relay/order.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
-import { assertParts } from './parts.js';
+import { assertParts } from '../../generate/relay/parts.js';
 import { analyseProject } from '../analyse.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */

@@ -10,7 +10,7 @@ import { wantsCommit } from '../git/flags.js';
 import { applyChanges, startsBranch } from '../git/save.js';
 import { undoSummary } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
-import { recordSupportFiles } from '../update/support-files.js';
+import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { listRisks } from '../../rewrite/engine/risks.js';
 import { decisionLines } from './question-lines.js';
 import { draftOf, typeNotes } from './draft.js';

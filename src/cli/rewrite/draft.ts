@@ -9,7 +9,7 @@ import type { Description } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
 import { progressPrinter } from '../progress-line.js';
-import { recordSupportFiles } from '../update/support-files.js';
+import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { keepAnswers } from './answers.js';
 import type { Job } from './job.js';
 import { withMigrationFlags } from './missing-table.js';

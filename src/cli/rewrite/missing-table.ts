@@ -17,7 +17,7 @@ export async function withMigrationFlags(
   const root = findOwnRoot(workspace, services, file);
   const service = root === null ? (serviceOf(services, file) ?? services[0]) : serviceAt(workspace, root);
   if (service === undefined) return reason;
-  const { migrationAdvice } = await import('../migration/command.js');
+  const { migrationAdvice } = await import('../../generate/set-up/command.js');
   const advice = migrationAdvice({ workspace, config, service, role, tool: null, database: null });
   return { ...reason, message: reason.message.replace(plainAdvice, () => advice) };
 }

@@ -5,7 +5,7 @@ import { noteNotRead, readProject } from '../facts.js';
 import { liveFigures } from '../figures.js';
 import type { StatusOptions } from '../options.js';
 import { readProgress } from '../progress.js';
-import { olderServices } from '../update/render.js';
+import { olderServices } from '../../generate/update/render.js';
 import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
 import { statusText, toJsonStatus } from './text.js';

@@ -6,10 +6,10 @@ import { ownRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
-import { chain, withChanges } from '../join.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import type { UpdateOptions } from '../options.js';
-import { planNodeMove } from './move-node.js';
-import { planUpdate, type UpdatePlan } from './plan.js';
+import { planNodeMove } from '../../generate/legacy/move-node.js';
+import { planUpdate, type UpdatePlan } from '../../generate/update/plan.js';
 import { planSymfonyMove } from '../../generate/legacy/symfony/move.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { analyse } from '../../../src/analysis/analyse.js';
-import { planMigration } from '../../../src/cli/migration/plan.js';
+import { planMigration } from '../../../src/generate/set-up/plan.js';
 import { isForOutbox, type Finding } from '../../../src/core/finding.js';
 import { parsePhp } from '../../../src/frontends/php/parse.js';
 import { findingsOfHandler, planRewrite } from '../../../src/rewrite/planner.js';

@@ -6,7 +6,7 @@ import type { Document } from 'bson';
 import ts from 'typescript';
 import { afterAll } from 'vitest';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
-import { planMigration } from '../../../src/cli/migration/plan.js';
+import { planMigration } from '../../../src/generate/set-up/plan.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { codeStyleOf } from '../../../src/generate/code/code-style.js';
 import { readTemplate } from '../../../src/generate/code/files.js';

@@ -13,9 +13,7 @@ import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import { isBeside, overlay } from '../../workspace/workspace.js';
-import type { CommandContext } from '../context.js';
-
-type Project = Pick<CommandContext, 'workspace' | 'config'>;
+import type { Project } from '../project.js';
 
 /** A shared library's generated folder, described as a service with the library's `root` and `outbox`. */
 interface GeneratedLibrary {

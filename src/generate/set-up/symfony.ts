@@ -2,15 +2,15 @@ import path from 'node:path';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { planTableSettings } from '../../generate/symfony/settings.js';
-import { hasSymfonyCode, outboxNamespace } from '../../generate/symfony/application.js';
-import { describeStampRisk } from '../../generate/symfony/stamp-risk.js';
+import { planTableSettings } from '../symfony/settings.js';
+import { hasSymfonyCode, outboxNamespace } from '../symfony/application.js';
+import { describeStampRisk } from '../symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
-import { planWiring } from '../../generate/symfony/plan-wiring.js';
+import { planWiring } from '../symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
-import { supports } from '../../generate/code/api-level.js';
+import { supports } from '../code/api-level.js';
 
 interface Checked {
   /** Edits of the project's own configuration. */

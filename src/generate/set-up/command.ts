@@ -1,8 +1,8 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
-import { toolProject } from '../../generate/migrations/choose.js';
-import { migrationTools } from '../../generate/migrations/registry.js';
+import { toolProject } from '../migrations/choose.js';
+import { migrationTools } from '../migrations/registry.js';
 import type { Dialect } from '../../sql/tables.js';
 import { resolveServices } from '../../workspace/services.js';
 import { chooseStack, type StackRequest } from './stack.js';

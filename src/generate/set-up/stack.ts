@@ -1,6 +1,6 @@
 import type { Reason } from '../../core/outcome.js';
-import { chooseDatabase, chooseTool, toolProject, type ChosenTool } from '../../generate/migrations/choose.js';
-import type { ToolProject } from '../../generate/migrations/tool.js';
+import { chooseDatabase, chooseTool, toolProject, type ChosenTool } from '../migrations/choose.js';
+import type { ToolProject } from '../migrations/tool.js';
 import type { Dialect } from '../../sql/tables.js';
 import type { MigrationRequest } from './plan.js';
 

@@ -2,9 +2,9 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { projectOf } from '../../editing/project.js';
-import { findTsconfig, readTsconfig } from '../../generate/code/compiler-settings.js';
-import { globPattern } from '../../generate/code/glob.js';
-import { outboxLanguage } from '../../generate/code/language.js';
+import { findTsconfig, readTsconfig } from '../code/compiler-settings.js';
+import { globPattern } from '../code/glob.js';
+import { outboxLanguage } from '../code/language.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { findLibrary, packageOf, readManifest } from '../../workspace/libraries.js';
 import { findManifests, type Manifest } from '../../workspace/manifests.js';

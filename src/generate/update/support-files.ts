@@ -1,19 +1,16 @@
 import path from 'node:path';
-import { hasTemplate } from '../../generate/code/files.js';
+import { hasTemplate } from '../code/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
 import { hasPackageFile } from '../../workspace/package.js';
 import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
-import type { CommandContext } from '../context.js';
+import type { Project } from '../project.js';
 import { recordLibraries } from './libraries.js';
 
 /** Returns the changes that record the templates which a rewrite adds, or its undo deletes: `update` merges from the record. */
-export function recordSupportFiles(
-  project: Pick<CommandContext, 'workspace' | 'config'>,
-  changes: readonly Change[],
-): readonly Change[] {
+export function recordSupportFiles(project: Project, changes: readonly Change[]): readonly Change[] {
   const { workspace, config } = project;
   const services = new Map(resolveServices(workspace, config).map((service) => [service.outbox, service]));
   const records = [...services.values()].flatMap((service) => {

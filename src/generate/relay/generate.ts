@@ -5,34 +5,34 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../editing/format.js';
 import { isAsRecorded, isSameCode } from '../../editing/same-code.js';
-import { findAppModule, type AppModule } from '../../generate/code/app-module.js';
-import { findBrokerVariables } from '../../generate/code/broker-variables.js';
-import { isWhitelist, readRouteFiles } from '../../generate/code/captured-routes.js';
-import { hasOutboxCheck } from '../../generate/code/checks.js';
-import { codeStyleOf } from '../../generate/code/code-style.js';
-import { linesOfConnections } from '../../generate/code/connections.js';
-import { hasScope } from '../../generate/code/delivery.js';
-import { renderDeploymentFiles } from '../../generate/code/deployment.js';
-import { readTemplate } from '../../generate/code/files.js';
-import { withFileNames } from '../../generate/code/javascript/convert.js';
-import { codeFile, extensionOf, outboxLanguage, readCodeFile } from '../../generate/code/language.js';
-import { chooseLeaders, leaders, type LeaderServer } from '../../generate/code/leaders.js';
-import { linesOfPublishers, withLines, withPublishers } from '../../generate/code/own-publishers.js';
-import { adapt, renderRoutesFile, renderWithImports } from '../../generate/code/place.js';
-import { relayFrame, renderRelayFiles } from '../../generate/code/relay-files.js';
-import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../generate/code/publishers.js';
-import { relayBuildStep } from '../../generate/code/relay-entry.js';
-import { findParts, relayParts } from '../../generate/code/relay-parts.js';
-import { withChosenUnits, type UnitWishes } from '../../generate/code/relay-units.js';
-import { routeTransports, withRouteTypes } from '../../generate/legacy/route-types.js';
-import { renderPresentBuses } from '../../generate/code/support-files.js';
-import { relayDriver } from '../../generate/code/variants.js';
-import type { RouteEntry } from '../../generate/code/routes.js';
+import { findAppModule, type AppModule } from '../code/app-module.js';
+import { findBrokerVariables } from '../code/broker-variables.js';
+import { isWhitelist, readRouteFiles } from '../code/captured-routes.js';
+import { hasOutboxCheck } from '../code/checks.js';
+import { codeStyleOf } from '../code/code-style.js';
+import { linesOfConnections } from '../code/connections.js';
+import { hasScope } from '../code/delivery.js';
+import { renderDeploymentFiles } from '../code/deployment.js';
+import { readTemplate } from '../code/files.js';
+import { withFileNames } from '../code/javascript/convert.js';
+import { codeFile, extensionOf, outboxLanguage, readCodeFile } from '../code/language.js';
+import { chooseLeaders, leaders, type LeaderServer } from '../code/leaders.js';
+import { linesOfPublishers, withLines, withPublishers } from '../code/own-publishers.js';
+import { adapt, renderRoutesFile, renderWithImports } from '../code/place.js';
+import { relayFrame, renderRelayFiles } from '../code/relay-files.js';
+import { publishers, publishersIn, settingsIn, type RelayTransport } from '../code/publishers.js';
+import { relayBuildStep } from '../code/relay-entry.js';
+import { findParts, relayParts } from '../code/relay-parts.js';
+import { withChosenUnits, type UnitWishes } from '../code/relay-units.js';
+import { routeTransports, withRouteTypes } from '../legacy/route-types.js';
+import { renderPresentBuses } from '../code/support-files.js';
+import { relayDriver } from '../code/variants.js';
+import type { RouteEntry } from '../code/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
-import type { CommandContext } from '../context.js';
+import type { Project } from '../project.js';
 import { recordFiles } from '../update/record.js';
 import { describeOrder, findOrderedKinds } from './order.js';
 import { assertParts, possibleParts } from './parts.js';
@@ -67,7 +67,7 @@ export interface Generated {
 
 /** The relay's files for the publishers that it needs. */
 export async function generateRelay(
-  context: CommandContext,
+  context: Project,
   { service: given, routes, module, transport = [], leader, ...wishes }: Wanted,
 ): Promise<Generated> {
   const { workspace, config } = context;
@@ -226,7 +226,7 @@ export async function generateRelay(
 }
 
 /** The flat layout has no `relay/parts`, and one that the team has edited stays as it is. */
-function canChooseParts({ workspace }: CommandContext, service: ServiceConfig, known: GeneratedCode | null): boolean {
+function canChooseParts({ workspace }: Project, service: ServiceConfig, known: GeneratedCode | null): boolean {
   const file = codeFile(workspace, service, 'relay/parts');
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
@@ -285,7 +285,7 @@ function stepsFor({
 
 /** The clients of Nest are the application's; a relay that needs none of it, and finds no TypeORM there, stands by itself: null. */
 function appModuleFor(
-  context: CommandContext,
+  context: Project,
   {
     service,
     module,
@@ -312,7 +312,7 @@ function appModuleFor(
   return appModuleOf(context, service, module);
 }
 
-function appModuleOf({ workspace }: CommandContext, service: ServiceConfig, named: string | undefined): AppModule {
+function appModuleOf({ workspace }: Project, service: ServiceConfig, named: string | undefined): AppModule {
   if (named === undefined) {
     const found = findAppModule(workspace, service);
     if (found !== null) return found;

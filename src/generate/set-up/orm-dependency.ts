@@ -2,7 +2,7 @@ import { editJson } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { findRange } from '../../workspace/ranges.js';
 import { ormPackages } from '../../workspace/stacks.js';
-import { chain, withChanges } from '../join.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
 /** The generated code imports the ORM. Under pnpm and Yarn's PnP, that fails if only a library of the service declares it. */

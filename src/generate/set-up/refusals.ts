@@ -1,5 +1,5 @@
 import type { Reason } from '../../core/outcome.js';
-import type { MigrationOption, MigrationTool } from '../../generate/migrations/tool.js';
+import type { MigrationOption, MigrationTool } from '../migrations/tool.js';
 import type { NewTable } from '../../sql/create.js';
 import { isLive } from '../../check/schema/live.js';
 import { indexName, keyName } from '../../sql/tables.js';

@@ -1,11 +1,11 @@
 import type { Reason } from '../../core/outcome.js';
-import { hasScope } from '../../generate/code/delivery.js';
+import { hasScope } from '../code/delivery.js';
 import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
-import { chain, withChanges } from '../join.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
-import { findFilesBelow } from '../../generate/legacy/api-level.js';
+import { findFilesBelow } from '../legacy/api-level.js';
 
 /** The changes of `migration`, and the record of the generated code after them. */
 export interface CodeChanges {

@@ -1,7 +1,7 @@
 import type { Reason } from '../../core/outcome.js';
 import { playedTable } from '../../check/history/table.js';
-import { createsTable } from '../../generate/migrations/existing.js';
-import type { MigrationSource, MigrationTool, NewMigration } from '../../generate/migrations/tool.js';
+import { createsTable } from '../migrations/existing.js';
+import type { MigrationSource, MigrationTool, NewMigration } from '../migrations/tool.js';
 import type { NewTable } from '../../sql/create.js';
 import { displayName } from '../../sql/identifiers.js';
 import { nullableKeys, unknownConsumer } from '../../check/schema/inbox-unique.js';

@@ -2,16 +2,16 @@ import { posix } from 'node:path';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../check/history/table.js';
-import { toNewChanges } from '../../generate/migrations/add-column.js';
-import { createsTable } from '../../generate/migrations/existing.js';
-import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../../generate/migrations/tool.js';
+import { toNewChanges } from '../migrations/add-column.js';
+import { createsTable } from '../migrations/existing.js';
+import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../migrations/tool.js';
 import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../sql/create.js';
 import { qualifiedFor, tableName } from '../../sql/identifiers.js';
 import { isLive, type LiveTable, type MissingTable } from '../../check/schema/live.js';
 import { rotationOf } from '../../sql/partitions.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
-import { hasScope } from '../../generate/code/delivery.js';
-import { hasScopeFor } from '../../generate/code/variants.js';
+import { hasScope } from '../code/delivery.js';
+import { hasScopeFor } from '../code/variants.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeBeside, inTheWay, withNewNames, withoutTrace } from './code.js';
@@ -21,7 +21,7 @@ import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, up
 import { refusedOptions } from './refusals.js';
 import { chooseStack } from './stack.js';
 import { planUpgrade } from './upgrade.js';
-import { hasTableCode } from '../../generate/code/table-code.js';
+import { hasTableCode } from '../code/table-code.js';
 
 export interface MigrationRequest {
   readonly workspace: Workspace;

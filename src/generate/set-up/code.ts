@@ -2,23 +2,23 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
-import { codeStyleOf } from '../../generate/code/code-style.js';
-import { findCodeFile } from '../../generate/code/language.js';
-import { renderInboxFiles, renderOutboxFiles } from '../../generate/code/place.js';
-import { findCodeObstacle } from '../../generate/symfony/kernel-needs.js';
-import { planWiring } from '../../generate/symfony/plan-wiring.js';
-import { renderSymfonyFiles } from '../../generate/symfony/place.js';
-import { hasCodeFor } from '../../generate/code/variants.js';
+import { codeStyleOf } from '../code/code-style.js';
+import { findCodeFile } from '../code/language.js';
+import { renderInboxFiles, renderOutboxFiles } from '../code/place.js';
+import { findCodeObstacle } from '../symfony/kernel-needs.js';
+import { planWiring } from '../symfony/plan-wiring.js';
+import { renderSymfonyFiles } from '../symfony/place.js';
+import { hasCodeFor } from '../code/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { MigrationRequest } from './plan.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../generate/code/old-typeorm.js';
+import { isTypeormTooOld, oldestTypeorm } from '../code/old-typeorm.js';
 import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
-import { withSettings } from '../../generate/code/settings.js';
-import { isSharedByTables } from '../../generate/legacy/flat-code.js';
-import { withTableConstants } from '../../generate/legacy/inline-settings.js';
-import { hasTemplate } from '../../generate/code/files.js';
+import { withSettings } from '../code/settings.js';
+import { isSharedByTables } from '../legacy/flat-code.js';
+import { withTableConstants } from '../legacy/inline-settings.js';
+import { hasTemplate } from '../code/files.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import ignore from 'ignore';
-import { foldersUp, joinPath } from '../workspace/paths.js';
-import type { Change } from '../workspace/sink.js';
-import type { Workspace } from '../workspace/workspace.js';
+import { foldersUp, joinPath } from '../../workspace/paths.js';
+import type { Change } from '../../workspace/sink.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 /** Some projects have `runtime` in .gitignore, for logs and caches. A new run time gets an exception, or no commit would have it. */
 export function unignoreRuntimes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {

@@ -1,6 +1,5 @@
-import { UsageError } from '../../core/errors.js';
 import type { Reason } from '../../core/outcome.js';
-import { toolProject } from '../../generate/migrations/choose.js';
+import { toolProject } from '../migrations/choose.js';
 import {
   collectionStatements,
   createsCollection,
@@ -9,19 +8,18 @@ import {
   writeCreation,
   writeMigrateMongo,
   type NewCollection,
-} from '../../generate/migrations/mongodb.js';
-import { scriptStyle } from '../../generate/migrations/script.js';
+} from '../migrations/mongodb.js';
+import { scriptStyle } from '../migrations/script.js';
 import { tableName } from '../../sql/identifiers.js';
 import type { TableRole } from '../../sql/tables.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
-import type { MigrationOptions } from '../options.js';
 import { codeBeside, inTheWay, withNewNames } from './code.js';
 import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { composesReplicaSet } from '../../workspace/compose.js';
-import { hasTableCode } from '../../generate/code/table-code.js';
-import { withSettings } from '../../generate/code/settings.js';
+import { hasTableCode } from '../code/table-code.js';
+import { withSettings } from '../code/settings.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {
@@ -33,31 +31,6 @@ const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
     down: 'Messages that are delivered again are processed again.',
   },
 };
-
-/** What the flags of tables can't say of a collection. */
-const flags = {
-  schema: '--schema',
-  columns: '--columns',
-  partialIndex: '--partial-index',
-  partitions: '--partitions',
-  storage: '--storage',
-  traceparent: '--traceparent',
-  concurrently: '--concurrently',
-  tool: '--tool',
-  database: '--database',
-  db: '--db',
-} as const;
-
-export function assertForCollections(options: MigrationOptions): void {
-  const given = (Object.keys(flags) as (keyof typeof flags)[]).find(
-    (flag) => options[flag] !== undefined && options[flag] !== false,
-  );
-  if (given === undefined) return;
-  throw new UsageError(`'${flags[given]}' has no meaning for a collection of MongoDB.`, {
-    code: 'option-not-possible',
-    hint: "Leave it out; '--table', '--index', '--key', '--two-columns' and '--name' work.",
-  });
-}
 
 const needsReplicaSet: Reason = {
   code: 'no-transactions',

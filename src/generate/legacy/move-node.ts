@@ -8,15 +8,15 @@ import { withoutLintHeader } from '../../editing/lint-header.js';
 import { isSource, projectOf } from '../../editing/project.js';
 import { isAsRecorded, withLf } from '../../editing/same-code.js';
 import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
-import { codeStyleOf } from '../../generate/code/code-style.js';
-import { hasScope } from '../../generate/code/delivery.js';
-import { entryFile, planEntry, withRouteSection, type Exported } from '../../generate/code/entry.js';
-import { hasTemplate } from '../../generate/code/files.js';
-import { joinExports } from '../../generate/code/join.js';
-import { specifierInLayout, withoutExtension } from '../../generate/code/layout.js';
-import { renderRoutesFile } from '../../generate/code/place.js';
-import { sharersOf } from '../../generate/code/runtime-kind.js';
-import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
+import { codeStyleOf } from '../code/code-style.js';
+import { hasScope } from '../code/delivery.js';
+import { entryFile, planEntry, withRouteSection, type Exported } from '../code/entry.js';
+import { hasTemplate } from '../code/files.js';
+import { joinExports } from '../code/join.js';
+import { specifierInLayout, withoutExtension } from '../code/layout.js';
+import { renderRoutesFile } from '../code/place.js';
+import { sharersOf } from '../code/runtime-kind.js';
+import { hasTableCode, tableExports } from '../code/table-code.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import {
   isRuntimeFile,
@@ -31,8 +31,8 @@ import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
-import type { CommandContext } from '../context.js';
-import { chain, withChanges } from '../join.js';
+import type { Project } from '../project.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import {
   exportsName,
   exportsValue,
@@ -41,9 +41,9 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
-import { withoutRouteTypes } from '../../generate/legacy/move-routes.js';
-import { planUpdate, type UpdatePlan } from './plan.js';
-import { editUndoRecords } from './undo-records.js';
+import { withoutRouteTypes } from './move-routes.js';
+import { planUpdate, type UpdatePlan } from '../update/plan.js';
+import { editUndoRecords } from '../update/undo-records.js';
 
 interface Move {
   /** As it is before the move. */
@@ -60,7 +60,7 @@ interface Move {
 const FLAT_TEST = /(?:^|\/)(?:(?:store|inbox)\.(?:test|spec)|test-database)\.[jt]s$/;
 
 export async function planNodeMove(
-  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  { workspace, config }: Project,
   { from, to, generated }: Pick<Move, 'from' | 'to'> & { readonly generated: GeneratedCode },
   { overwrite = false }: { readonly overwrite?: boolean },
 ): Promise<UpdatePlan> {

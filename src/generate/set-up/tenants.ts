@@ -3,7 +3,7 @@ import type { Reason } from '../../core/outcome.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
 import { findTenantSwitches } from '../../workspace/tenants.js';
-import type { CommandContext } from '../context.js';
+import type { Project } from '../project.js';
 
 interface TenantPlan {
   /** What the set-up chooses because no flag or configuration has. */
@@ -13,11 +13,7 @@ interface TenantPlan {
 }
 
 /** Returns what the set-up of a table needs in a service that switches its connections between tenants. */
-export function planTenants(
-  { workspace, config }: CommandContext,
-  service: ServiceConfig,
-  given: TablesConfig,
-): TenantPlan {
+export function planTenants({ workspace, config }: Project, service: ServiceConfig, given: TablesConfig): TenantPlan {
   const [schema, role] = ['schema', 'role'].map((kind) => {
     const found = findTenantSwitches(workspace, service).find((each) => each.kind === kind);
     return found && `${found.file}:${found.line}`;

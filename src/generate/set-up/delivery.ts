@@ -1,16 +1,16 @@
 import type { Reason } from '../../core/outcome.js';
 import type { PlayedTable } from '../../check/history/table.js';
-import { toNewChanges } from '../../generate/migrations/add-column.js';
-import type { ChosenTool } from '../../generate/migrations/choose.js';
-import type { MigrationSource, ModelPlan, NewColumn, ToolProject } from '../../generate/migrations/tool.js';
+import { toNewChanges } from '../migrations/add-column.js';
+import type { ChosenTool } from '../migrations/choose.js';
+import type { MigrationSource, ModelPlan, NewColumn, ToolProject } from '../migrations/tool.js';
 import { kindOf } from '../../check/schema/column-kinds.js';
 import type { NewTable } from '../../sql/create.js';
 import { deliveryColumn } from '../../sql/tables.js';
 import { addition } from '../../check/schema/upgrade/columns.js';
-import { hasScope, upgradeCommand } from '../../generate/code/delivery.js';
-import { hasScopeFor } from '../../generate/code/variants.js';
+import { hasScope, upgradeCommand } from '../code/delivery.js';
+import { hasScopeFor } from '../code/variants.js';
 import type { MigrationRequest } from './plan.js';
-import { hasTableCode } from '../../generate/code/table-code.js';
+import { hasTableCode } from '../code/table-code.js';
 
 /** Whether the service has a store that was written for a table without the column `delivery`. */
 export function hasOlderCode({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): boolean {

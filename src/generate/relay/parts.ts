@@ -1,8 +1,8 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
-import type { AppModule } from '../../generate/code/app-module.js';
-import { relayFrame } from '../../generate/code/relay-files.js';
-import { relayParts } from '../../generate/code/relay-parts.js';
+import type { AppModule } from '../code/app-module.js';
+import { relayFrame } from '../code/relay-files.js';
+import { relayParts } from '../code/relay-parts.js';
 
 /** Returns what `--with` takes for a Node service. */
 export function possibleParts(service: ServiceConfig, appModule: AppModule | null): readonly string[] {

@@ -6,21 +6,21 @@ import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
-import { isWhitelist, readRouteFiles } from '../../generate/code/captured-routes.js';
-import { readCodeFile } from '../../generate/code/language.js';
-import { publishers, publishersIn, relayTransports } from '../../generate/code/publishers.js';
+import { isWhitelist, readRouteFiles } from '../code/captured-routes.js';
+import { readCodeFile } from '../code/language.js';
+import { publishers, publishersIn, relayTransports } from '../code/publishers.js';
 import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import type { CommandContext } from '../context.js';
+import type { Project } from '../project.js';
 import { renderAgain } from './render.js';
-import { planWiring } from '../../generate/symfony/plan-wiring.js';
-import { sharersOf } from '../../generate/code/runtime-kind.js';
-import { withSettings } from '../../generate/code/settings.js';
-import { findInlineDatabase, withoutInlineDatabase } from '../../generate/legacy/inline-settings.js';
+import { planWiring } from '../symfony/plan-wiring.js';
+import { sharersOf } from '../code/runtime-kind.js';
+import { withSettings } from '../code/settings.js';
+import { findInlineDatabase, withoutInlineDatabase } from '../legacy/inline-settings.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {
@@ -51,7 +51,7 @@ interface Step {
 
 /** Merges what a service has made of its generated code with the templates of today. */
 export async function planUpdate(
-  context: Pick<CommandContext, 'workspace' | 'config'>,
+  context: Project,
   service: ServiceConfig,
   generated: GeneratedCode,
   { overwrite = false }: { readonly overwrite?: boolean } = {},

@@ -1,0 +1,16 @@
+import type { Change } from './sink.js';
+import { overlay, type Workspace } from './workspace.js';
+
+/** Returns the changes of two steps, of which the second has seen the result of the first. */
+export function chain(first: readonly Change[], second: readonly Change[]): readonly Change[] {
+  const byFile = new Map(first.map((change) => [change.file, change]));
+  for (const change of second) {
+    const earlier = byFile.get(change.file);
+    byFile.set(change.file, earlier === undefined ? change : { ...change, before: earlier.before });
+  }
+  return [...byFile.values()];
+}
+
+export function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
+  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
+}
