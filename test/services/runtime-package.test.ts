@@ -67,6 +67,11 @@ import { createPool } from 'mysql2/promise';
 const notes = mysqlTable('notes', { title: text('title') });
 const db = drizzle(createPool(process.env.DATABASE_URL!));`,
       insert: 'db.insert(notes).values({ title })',
+      files: {
+        'src/explicit-form.ts': `import type { Database } from '@outboxify/runtime/database';
+import type { MySql2Database } from 'drizzle-orm/mysql2';
+export const accept = (db: MySql2Database): Database => db;`,
+      },
     },
     {
       database: 'postgresql',

@@ -106,6 +106,13 @@ for (const stem of stems) {
   if (variantsByModule.has(stem)) project.createSourceFile(`/${stem}.default.ts`, readSource(stem));
 }
 project.createSourceFile('/index.ts', readFileSync('build/index.ts', 'utf8'));
+// Drizzle declares `SQL` once for CommonJS and once for ES modules, and neither is assignable to the other.
+project
+  .getSourceFileOrThrow('/database.drizzle.ts')
+  .getInterfaceOrThrow('Transaction')
+  .getMethodOrThrow('execute')
+  .getParameterOrThrow('query')
+  .setType('unknown');
 const output = project.emitToMemory();
 if (output.getEmitSkipped()) throw new Error(project.formatDiagnosticsWithColorAndContext(output.getDiagnostics()));
 
