@@ -3,7 +3,7 @@
 import path from 'node:path';
 import { shellWord } from '../core/invocation.js';
 import type { ServiceConfig } from '../core/config.js';
-import { isInLibrary, packageRoot, readPackageFile, runtimeSources } from './package.js';
+import { hasPackageFile, packageRoot, readPackageFile, runtimeSources } from './package.js';
 
 export const packageName = '@outboxify/runtime';
 
@@ -26,7 +26,7 @@ export function isPackageSource(file: string): boolean {
 /** Returns the text of one of the package's TypeScript files, or null if there is no such file. */
 export function readPackageSource(file: string): string | null {
   const name = file.slice(packagePlace.runtime.length + 1);
-  return name.endsWith('.ts') && isInLibrary(name)
+  return name.endsWith('.ts') && hasPackageFile(`${runtimeSources}/${name}`)
     ? readPackageFile(`${runtimeSources}/${name}`).replaceAll('\r\n', '\n')
     : null;
 }
@@ -35,5 +35,5 @@ export function readPackageSource(file: string): string | null {
 export function findPackageSource(specifier: string): string | null {
   if (!specifier.startsWith(`${packageName}/`)) return null;
   const name = `${specifier.slice(packageName.length + 1)}.ts`;
-  return isInLibrary(name) ? `${packagePlace.runtime}/${name}` : null;
+  return hasPackageFile(`${runtimeSources}/${name}`) ? `${packagePlace.runtime}/${name}` : null;
 }

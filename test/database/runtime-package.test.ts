@@ -32,6 +32,14 @@ it('sets up in under 200 lines, and rewrites and undoes before the package is in
   expect(['node_modules', 'src/outbox/runtime'].filter((each) => existsSync(path.join(root, each)))).toEqual([]);
 });
 
+it('writes a relay that runs on the driver for a Prisma service', async () => {
+  const root = example('tickets');
+  await runOk(root, init);
+  await runOk(root, ['migration', 'outbox', '--write']);
+  await runOk(root, ['relay', '--transport', 'bullmq', '--write']);
+  expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+});
+
 it('gives every service the tarball that one of them has', async () => {
   const root = temporaryProject({
     'package.json': '{ "workspaces": ["a", "apps/*"] }',
