@@ -68,9 +68,9 @@ const notes = mysqlTable('notes', { title: text('title') });
 const db = drizzle(createPool(process.env.DATABASE_URL!));`,
       insert: 'db.insert(notes).values({ title })',
       files: {
-        'src/explicit-form.ts': `import type { Database } from '@outboxify/runtime/database';
+        'src/explicit-form.ts': `import type { Transaction } from '@outboxify/runtime/database';
 import type { MySql2Database } from 'drizzle-orm/mysql2';
-export const accept = (db: MySql2Database): Database => db;`,
+export const accept = (db: MySql2Database) => db.transaction(async (tx): Promise<Transaction> => tx);`,
       },
     },
     {
