@@ -165,3 +165,16 @@ async function tell(id) {
   expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
   expect(read('src/loans.js')).toMatch(/captureCall\([^]*await ensure\('loans'\);\s*await \S*producer/);
 });
+
+it('does not hand a client with a callback to a run time that cannot repeat one', async () => {
+  const source = `const { producer } = require('./producer');`;
+  const send =
+    "await new Promise((resolve, reject) => producer.publish('loans', JSON.stringify({ id }), (error) => (error ? reject(error) : resolve())));";
+  const client = "exports.producer = require('mqtt').connect(process.env.MQTT_URL);\n";
+  const { obstacles, read, write } = await project({ ...script(source, { lend: send }), 'src/producer.js': client }, [
+    'mqtt',
+  ]);
+  expect((await obstacles())['lend']).not.toContain('no-outbox');
+  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/"apiLevel": \d+/, '"apiLevel": 2'));
+  expect((await obstacles())['lend']).toContain('no-outbox');
+});

@@ -4,6 +4,7 @@ import { detectApiLevel, type CodeOwner } from '../legacy/api-level.js';
 
 /** The API level from which a run time has each feature. */
 const FEATURES = {
+  callShapes: 3,
   commitSoFar: 3,
   isolation: 3,
   jobAndCloudBuses: 3,

@@ -1,6 +1,7 @@
 // A library that the services already build and ship can take their run time without a change to builds or images.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { findSpecifiers } from '../../core/import-specifiers.js';
 import { projectOf } from '../../editing/project.js';
 import { findTsconfig, readTsconfig } from '../code/compiler-settings.js';
 import { globPattern } from '../code/glob.js';
@@ -76,7 +77,7 @@ function inNewFolder(workspace: Workspace, group: Group): RuntimePlace[] {
 }
 
 export function filesImportedBy(workspace: Workspace, file: string): string[] {
-  const specifiers = workspace.read(file)?.match(/(?<=(?:\bfrom |\bimport[ (]|\brequire\()['"])[^'"]+/g) ?? [];
+  const specifiers = findSpecifiers(workspace.read(file) ?? '');
   return specifiers.flatMap((specifier) => projectOf(workspace).resolve(specifier, file) ?? []);
 }
 

@@ -33,6 +33,7 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
   const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : '';
+  if (shape !== '') edits.needNewer(call, 'callShapes', name);
   const bus = `callBus(${quoted(style, name)}${bodyAt === 0 && shape === '' ? '' : `, ${bodyAt}`}${shape}), `;
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
