@@ -6,7 +6,7 @@ import { isMongodb, withMongodb, type MongodbTarget } from '../check/schema/mong
 import { mongodbOperations } from '../check/schema/mongodb/operations.js';
 import type { Operations } from '../check/schema/operations/operations.js';
 import { sqlOperations } from '../check/schema/operations/sql-operations.js';
-import { readCodeFile } from '../generate/code/language.js';
+import { findDatabaseName } from '../generate/code/settings.js';
 import { findDatabaseSettings } from '../workspace/database-settings.js';
 import { readGenerated, tablesOf } from '../workspace/generated.js';
 import { resolveServices } from '../workspace/services.js';
@@ -81,10 +81,9 @@ export function toMongodbTarget(
   { url, service }: DatabaseTarget,
 ): MongodbTarget {
   const roots = [service?.root ?? '.', ...resolveServices(workspace, config).map(({ root }) => root)];
-  const code = service === null ? null : readCodeFile(workspace, service, 'database');
   return {
     url,
     folders: roots.map((root) => path.resolve(workspace.root, root)),
-    database: /\bclient\.db\((['"])([\w-]+)\1\)/.exec(code ?? '')?.[2],
+    database: service === null ? undefined : findDatabaseName(workspace, service),
   };
 }

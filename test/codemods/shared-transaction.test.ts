@@ -40,7 +40,8 @@ ${body}
 channel.sendToQueue('placed', Buffer.from(JSON.stringify({ id })));
 }`,
     ...Object.fromEntries(['store', 'delivery-column'].map((name) => [`src/outbox/${name}.ts`, 'export {};'])),
-    'src/outbox/scope.ts': '// withOutbox, options.isolation',
+    'src/outbox/scope.ts': 'export {};',
+    'src/outbox/.generated.json': '{ "schemaVersion": 1, "apiLevel": 4, "tables": {}, "module": null, "files": {} }',
     'src/outbox/routes.ts': 'export const routes = {};',
   });
   const config = completeConfig(defaultConfig, workspace);

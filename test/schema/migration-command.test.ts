@@ -78,10 +78,13 @@ describe('outboxify migration', () => {
     const files = outcome.files.map(({ path: file }) => ({ file, text: readFileSync(path.join(root, file), 'utf8') }));
     expect(files.length).toBeGreaterThan(4);
     for (const { file, text } of files.filter((each) => !/\.(?:prettierignore|gitattributes)$/.test(each.file))) {
-      expect([
-        file,
-        await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file }),
-      ]).toEqual([file, true]);
+      // The run time is copied unchanged, apart from its line ends.
+      if (file.includes('/runtime/')) expect(text).not.toMatch(/[^\r]\n/);
+      else
+        expect([
+          file,
+          await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file }),
+        ]).toEqual([file, true]);
     }
     expect((await migration(root, { write: true })).outcome.outcome).toBe('nothing-to-do');
   });

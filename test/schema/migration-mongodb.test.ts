@@ -112,14 +112,14 @@ describe('migrations of MongoDB', () => {
     );
     expect(textOf(named, 'src/outbox/create-outbox.ts')).toContain("db.collection('events').createIndex(");
     expect(textOf(named, 'src/outbox/create-outbox.ts')).toContain('await createOutbox(client.db("sales"))');
-    expect(textOf(named, 'src/outbox/runtime/database.ts')).toContain('client.db("sales").collection');
-    expect(textOf(named, 'src/outbox/runtime/rows.ts')).toContain("const outbox = 'events';\nconst inbox = 'inbox';");
+    expect(textOf(named, 'src/outbox/runtime-settings.ts')).toContain("database: 'sales'");
+    expect(textOf(named, 'src/outbox/runtime-settings.ts')).toContain("outbox: 'events',\n  inbox: 'inbox',");
     const several = plan({
       'package.json': manifest('mongodb'),
       'src/database.ts': "client.db('sales'); client.db('logs');\n",
     });
     expect(several.followUps.map(({ code }) => code)).toEqual(['several-databases', 'no-transactions']);
-    expect(textOf(several, 'src/outbox/runtime/database.ts')).toContain('client.db().collection');
+    expect(textOf(several, 'src/outbox/runtime-settings.ts')).toContain("database: ''");
   });
 
   it('refuse what is said of tables only', () => {

@@ -9,9 +9,7 @@ import type { MigrationOptions } from '../../src/cli/options.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { createStatements } from '../../src/sql/create.js';
 import type { LiveColumn, LiveTable } from '../../src/check/schema/live.js';
-import { defaultTables, outboxTable, type ColumnSpec } from '../../src/sql/tables.js';
-import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
-import { renderOutboxFiles } from '../../src/generate/code/place.js';
+import { outboxTable, type ColumnSpec } from '../../src/sql/tables.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -182,8 +180,8 @@ describe('options of the table', () => {
 
   it('are in the code that uses the table', async () => {
     const { read } = await migration(project(['typeorm', 'pg']), { columns: 'debezium', partialIndex: true });
-    expect(read('src/outbox/runtime/rows.ts')).toContain(
-      '(id, aggregatetype, aggregateid, last_error, type, payload, occurred_at, available_at, status)',
+    expect(read('src/outbox/runtime-settings.ts')).toContain(
+      "aggregateType: 'aggregatetype',\n    aggregateId: 'aggregateid',\n    messageType: 'type',",
     );
     expect(read('src/outbox/outbox-message.entity.ts')).toContain(
       `['status', 'occurredAt', 'availableAt'], { where: "status <> 'sent'" })`,
@@ -193,40 +191,16 @@ describe('options of the table', () => {
     );
   });
 
-  it('have the code keep the trace context, on every database, and only when it is asked for', async () => {
+  it('have the code keep the trace context only when it is asked for', async () => {
     const valuesOf = async (options: Partial<MigrationOptions>): Promise<string> => {
       const { read } = await migration(project(['typeorm', 'pg', '@opentelemetry/api']), { ...options, manual: true });
-      return ['runtime/rows', 'runtime/store', 'runtime/types', 'outbox-message.entity']
+      return ['runtime-settings', 'runtime/trace-context', 'outbox-message.entity']
         .map((name) => read(`src/outbox/${name}.ts`))
         .join('');
     };
-    expect(await valuesOf({})).not.toMatch(/trace/i);
-    const traced = await valuesOf({ traceparent: true });
-    for (const text of [
-      'available_at, status, traceparent)',
-      "clock_timestamp(), 'pending', traceparent\n",
-      'payload text, traceparent text)',
-      "traceparent: currentTraceparent() ?? '',\n",
-      'traceparent!: string | null;',
-    ])
-      expect(traced).toContain(text);
-    for (const database of ['mariadb', 'sqlite'] as const) {
-      const service = {
-        name: 'app',
-        root: '.',
-        orm: 'kysely',
-        buses: [],
-        database,
-        migrations: null,
-        outbox: 'outbox',
-        databaseUrlEnv: 'DATABASE_URL',
-      } as const;
-      const rows = renderOutboxFiles(service, { ...defaultTables, traceparent: true }, defaultCodeStyle).find(
-        ({ file }) => file === 'outbox/rows.ts',
-      )?.content;
-      for (const text of ['available_at, status, traceparent)', "'pending', ?`", 'type, payload, traceparent])'])
-        expect(rows?.replace(/,\s+\]/g, ']').replace(/\s+/g, ' ')).toContain(text);
-    }
+    const [plain, traced] = [await valuesOf({}), await valuesOf({ traceparent: true })];
+    for (const text of ['traceparent: true', '@opentelemetry/api', 'traceparent!: string | null;'])
+      expect([plain.includes(text), traced.includes(text)]).toEqual([false, true]);
   });
 
   it('say which code was written before the table had the trace context', async () => {
@@ -236,9 +210,7 @@ describe('options of the table', () => {
     expect(text).toContain('ADD COLUMN "traceparent" character varying(255)');
     expect(outcome.reasons).toContainEqual({
       code: 'code-without-trace',
-      message: expect.stringContaining(
-        "'src/outbox/runtime/rows.ts', 'src/outbox/runtime/types.ts' were written without",
-      ) as string,
+      message: expect.stringContaining("'src/outbox/runtime-settings.ts' was written without") as string,
     });
   });
 });

@@ -89,6 +89,7 @@ describe('the migration of the outbox', () => {
         'scope-transaction',
         'driver-types',
         'driver',
+        'scope-turns',
         'mocks',
         'payload-cipher',
         'current-settings',

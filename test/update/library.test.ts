@@ -1,6 +1,8 @@
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { toMongodbTarget } from '../../src/cli/database.js';
+import { defaultConfig } from '../../src/workspace/config.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { outboxify } from '../cli/in-process.js';
@@ -55,5 +57,5 @@ test('update moves the name of a MongoDB database from an older run time into th
   await run(cwd, 'update');
   await run(cwd, 'update');
   expect(readFileSync(at('runtime/database.js'), 'utf8')).toBe(today);
-  expect(readFileSync(at('runtime-settings.js'), 'utf8')).toContain("database: 'library'");
+  expect(toMongodbTarget({ workspace, config: defaultConfig }, { url: '', service }).database).toBe('library');
 });

@@ -6,6 +6,9 @@ import { sharesRuntime } from '../../workspace/layout.js';
 import { version } from '../../workspace/package.js';
 import type { CodeStyle } from './code-style.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { findInlineDatabase } from '../legacy/inline-settings.js';
+import { readCodeFile } from './language.js';
 import { packageName, usesPackage } from '../../workspace/runtime-package.js';
 
 /** Takes the place of the library's default settings. */
@@ -63,4 +66,10 @@ export function withSettings(text: string, values: Readonly<Record<string, strin
   return text.replace(/\b(\w+): (['"])[^'"]*\2/g, (setting, key: string, quote: string) =>
     Object.hasOwn(values, key) ? `${key}: ${quote}${values[key]}${quote}` : setting,
   );
+}
+
+/** Returns the MongoDB database of a service's collections, if it is not that of the connection string. */
+export function findDatabaseName(workspace: Workspace, service: ServiceConfig): string | undefined {
+  const settings = readCodeFile(workspace, service, 'runtime-settings') ?? '';
+  return findInlineDatabase(workspace, service) ?? /\bdatabase: ['"]([\w-]+)['"]/.exec(settings)?.[1];
 }

@@ -41,6 +41,7 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
+import { findDatabaseName } from '../code/settings.js';
 import { withoutRouteTypes } from './move-routes.js';
 import { planUpdate, type UpdatePlan } from '../update/plan.js';
 import { editUndoRecords } from '../update/undo-records.js';
@@ -102,7 +103,12 @@ export async function planNodeMove(
   const emptied = withChanges(workspace, prepared);
   const pool = sharedPoolOf(workspace, from);
   if (pool !== null) assumeSharedPool(emptied, to, pool);
-  const updated = await planUpdate({ workspace: emptied, config }, to, { ...generated, files }, { overwrite });
+  const updated = await planUpdate(
+    { workspace: emptied, config },
+    to,
+    { ...generated, files },
+    { overwrite, database: findDatabaseName(workspace, from) },
+  );
   const merged = chain(prepared, updated.changes);
   // The merge has corrected the template's own imports, and left those that the team added.
   const changes = chain(

@@ -31,6 +31,12 @@ export interface UpdatePlan {
   readonly reasons: readonly Reason[];
 }
 
+interface UpdateWishes {
+  readonly overwrite?: boolean;
+  /** The MongoDB database that the settings have to name, because the file that names it today goes away. */
+  readonly database?: string | undefined;
+}
+
 /** A generated file in its three states, with LF; null: it is not there. */
 interface States {
   readonly file: string;
@@ -54,7 +60,7 @@ export async function planUpdate(
   context: Project,
   service: ServiceConfig,
   generated: GeneratedCode,
-  { overwrite = false }: { readonly overwrite?: boolean } = {},
+  { overwrite = false, database = findInlineDatabase(context.workspace, service) }: UpdateWishes = {},
 ): Promise<UpdatePlan> {
   const { workspace } = context;
   const rendered = new Map(
@@ -69,7 +75,6 @@ export async function planUpdate(
     Map<string, string>,
     { readonly file: string; readonly note: Step['note'] }[],
   ] = [[], new Map(), []];
-  const database = findInlineDatabase(workspace, service);
   const conflicts: Reason[] = [];
   const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
     other,

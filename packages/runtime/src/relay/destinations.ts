@@ -150,7 +150,16 @@ function isSameAddress(one: string, other: string): boolean {
   );
 }
 
-function deliveryOf({ storedDelivery }: OutboxMessage & Pick<ClaimedRow, 'storedDelivery'>): Delivery {
+/** A row's delivery is needed twice: to check it against the whitelist, and to send it. */
+const parsed = new WeakMap<OutboxMessage, Delivery>();
+
+function deliveryOf(message: OutboxMessage): Delivery {
+  const delivery = parsed.get(message) ?? parseDelivery(message);
+  parsed.set(message, delivery);
+  return delivery;
+}
+
+function parseDelivery({ storedDelivery }: OutboxMessage & Pick<ClaimedRow, 'storedDelivery'>): Delivery {
   const text =
     typeof storedDelivery === 'string' ? storedDelivery : Buffer.from(storedDelivery ?? new Uint8Array()).toString();
   try {

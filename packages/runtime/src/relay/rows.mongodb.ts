@@ -318,19 +318,20 @@ export async function findUnrouted(
   ]);
 }
 
-/** Deletes all sent documents, or records of deliveries, that are older than so many days. Returns their number. */
+/** Deletes up to `limit` sent documents, or records of deliveries, that are older than so many days. Returns their number. */
 export async function deleteOldRows(
   transaction: Transaction,
   table: 'outbox' | 'inbox',
   days: number,
-  _limit: number,
+  limit: number,
 ): Promise<number> {
   const time = { $ifNull: table === 'outbox' ? ['$sent_at', '$$NOW'] : ['$last_duplicate_at', '$processed_at'] };
   const isOld = { $expr: { $lt: [time, { $subtract: ['$$NOW', days * 86_400_000] }] } };
   const wanted = table === 'outbox' ? { status: 'sent', ...isOld } : isOld;
-  const { deletedCount } = await collectionOf(transaction, settings[table]).deleteMany(wanted, {
-    session: transaction,
-  });
+  const [collection, options] = [collectionOf<OutboxDocument>(transaction, settings[table]), { session: transaction }];
+  const pipeline = [{ $match: wanted }, { $limit: limit }, { $project: { _id: 1 } }];
+  const old = await collection.aggregate<{ _id: string }>(pipeline, options).toArray();
+  const { deletedCount } = await collection.deleteMany({ _id: { $in: old.map(({ _id }) => _id) }, ...isOld }, options);
   return deletedCount ?? 0;
 }
 
