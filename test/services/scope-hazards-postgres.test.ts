@@ -50,6 +50,23 @@ describe.skipIf(!postgres.available)('a joined Pool of pg', options, () => {
     await expectOnly('a');
   });
 
+  it('lets no parallel write into a transaction that only computes before it rolls back', async () => {
+    await scope(async () => {
+      await add('a');
+      let parallel;
+      await transaction(async (client) => {
+        await insert('x', client);
+        const second = insert('y', client);
+        parallel = add('b');
+        await second;
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+        throw failure;
+      }).catch(ignore);
+      await parallel;
+    });
+    await expectOnly('a', 'b');
+  });
+
   it('fails, and loses no update, if a transaction waits for another one that needs its lock', async () => {
     kit.runtime.limits.patienceMs = 50;
     const work = () =>

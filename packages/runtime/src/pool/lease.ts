@@ -73,6 +73,8 @@ export class Lease<Real extends Connection> {
     const frame = frames.getStore();
     const hasSavepoints = (frame?.scope === scope ? frame : scope).options.savepoints === true;
     if (this.running === 0) this.nested?.noteMessages();
+    // The time that the code has spent computing is no pause, so it lets no other borrower into its transaction.
+    if (this.nested !== null) this.nested.activeAt = performance.now();
     const dispatch = (): Promise<T | Answer> => this.dispatch(statement, send, hasSavepoints);
     const result = (this.running += 1) === 1 ? dispatch() : this.last.then(dispatch);
     const done = (): number => (this.running -= 1);
