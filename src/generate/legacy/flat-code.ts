@@ -29,6 +29,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
 /** By the name of the shipped file. */
 const differences: Readonly<Record<string, (text: string) => string>> = {
   'routes.ts': oncePerText(() => flatRoutes([])),
+  'relay/fault.ts': (text) => text.replaceAll('the database URL', 'DATABASE_URL'),
   'relay/leader.ts': () => readTemplate('legacy/relay/leader.ts'),
   'relay/listen.mongodb.ts': (text) => `import { openDatabase } from './open-database.js';\n${text}${listenOnMongodb}`,
   'relay/nats-captured.ts': (text) => `${text}\nexport { fillHeaders };\n`,
