@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { chooseTransports } from '../../src/generate/relay/transports.js';
 import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
 import { readTemplate } from '../../src/generate/code/files.js';
-import { chooseLeaders, leaders, leadersIn, onlyLeaders } from '../../src/generate/code/leaders.js';
+import { chooseLeaders, leaders, leadersIn } from '../../src/generate/code/leaders.js';
+import { keepLeaders } from '../../src/generate/legacy/flat-leaders.js';
 import { withPublishers } from '../../src/generate/code/own-publishers.js';
 import {
   onlyPublishers,
@@ -59,7 +60,7 @@ describe('the servers by which relays agree on who leads', () => {
   });
 
   it('are none, and bring no client, unless one is asked for', () => {
-    expect(onlyLeaders(template, [])).toMatch(/= \[\];\n$/);
+    expect(keepLeaders(template, [])).toMatch(/= \[\];\n$/);
     const files = renderAll(defaultCodeStyle, ['amqp']);
     expect(
       files.filter(({ file, content }) => /-lead\.ts$/.test(file) || /from '(?:ioredis|redis|etcd3)'/.test(content)),

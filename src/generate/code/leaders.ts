@@ -36,16 +36,3 @@ export function chooseLeaders(
   const chosen = able.find((leader) => packages.has(leaders[leader].client)) ?? able[0];
   return all.filter((leader) => leader === chosen || present.includes(leader));
 }
-
-/** The text of `leader.ts` with these alone. The template has each of them in lines of its own. */
-export function onlyLeaders(text: string, chosen: readonly RelayLeader[]): string {
-  const dropped = [
-    ...all.filter((leader) => !chosen.includes(leader)).map((leader) => leaders[leader].className),
-    ...(chosen.length === 0 ? ['KeptLead'] : []),
-  ];
-  const kept = text
-    .split('\n')
-    .filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line)))
-    .join('\n');
-  return kept.replace('[\n];', '[];').trimStart();
-}

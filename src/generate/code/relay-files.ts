@@ -9,7 +9,8 @@ import { unitName } from './deployment.js';
 import { readTemplate } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { inLayout } from './layout.js';
-import { onlyLeaders, type RelayLeader } from './leaders.js';
+import type { RelayLeader } from './leaders.js';
+import { keepLeaders } from '../legacy/flat-leaders.js';
 import { onlyPublishers, type RelayTransport } from './publishers.js';
 import { renderParts, type RelayPart } from './relay-parts.js';
 import { relayDriver, variantOf } from './variants.js';
@@ -99,7 +100,7 @@ function placeRelayFile(
         content: adapt(renderParts(service, { parts, leaders, isOrdered: plan.isOrdered === true }), style),
       };
     case 'relay/leader.ts':
-      return { file, content: onlyLeaders(content, leaders).replaceAll('example-service', unitName(service.name)) };
+      return { file, content: keepLeaders(content, leaders).replaceAll('example-service', unitName(service.name)) };
     default:
       return { file, content };
   }

@@ -1,13 +1,12 @@
-import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate } from './files.js';
 import { withPoolName } from './join.js';
-import { extensionOf, findCodeFile } from './language.js';
+import { extensionOf } from './language.js';
 import { renderWithImports } from './place.js';
 import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
 import { withoutExtension } from './layout.js';
@@ -27,26 +26,6 @@ export function renderSupportFiles(
     isPackageSource(pathInLayout(service, name)) ||
     workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
   return renderWithImports({ service, tables, style, has }, templates);
-}
-
-/** Returns the files in `buses/` that rewrites have added to a service, and what they import, as they are written today. */
-export function renderPresentBuses(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
-  const style = codeStyleOf(workspace, service);
-  const names = workspace
-    .files()
-    .filter((file) => isInFolder(file, joinPath(service.outbox, 'buses')))
-    .map((file) => path.posix.relative(service.outbox, file).replace(/\.js$/, '.ts'))
-    .filter((name) => hasTemplate(`outbox/${name}`));
-  return renderWithImports({ service, tables, style }, names);
-}
-
-/** Returns the files of `withInbox` that rewrites have added to a service, and what they import, as they are written today. */
-export function renderPresentInboxScope(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
-  const style = codeStyleOf(workspace, service);
-  const names = ['with-inbox', 'scope', 'enlist', 'capture']
-    .filter((name) => findCodeFile(workspace, service, name) !== null)
-    .map((name) => `${name}.ts`);
-  return names.includes('with-inbox.ts') ? renderWithImports({ service, tables, style }, names) : [];
 }
 
 /** Returns the run time behind a service's entry, and the recorded files that its code imports directly. The relay is not in it. */

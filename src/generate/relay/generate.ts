@@ -25,7 +25,7 @@ import { relayBuildStep } from '../code/relay-entry.js';
 import { findParts, relayParts } from '../code/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../code/relay-units.js';
 import { routeTransports, withRouteTypes } from '../legacy/route-types.js';
-import { renderPresentBuses } from '../code/support-files.js';
+import { renderPresentBuses } from '../legacy/flat-update.js';
 import { relayDriver } from '../code/variants.js';
 import type { RouteEntry } from '../code/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';

@@ -8,22 +8,20 @@ import { hasOutboxCheck } from '../code/checks.js';
 import { codeStyleOf } from '../code/code-style.js';
 import { hasScope } from '../code/delivery.js';
 import { renderDeploymentFiles } from '../code/deployment.js';
-import { renderJoinFiles } from '../code/join.js';
 import { extensionOf } from '../code/language.js';
 import { findParts } from '../code/relay-parts.js';
 import { renderPresentLibrary } from '../code/library.js';
-import { renderInboxFiles, renderOutboxFiles, renderRoutesFile } from '../code/place.js';
+import { renderRoutesFile } from '../code/place.js';
 import { renderRelayFiles } from '../code/relay-files.js';
 import { publishersIn } from '../code/publishers.js';
 import { withChosenUnits } from '../code/relay-units.js';
 import { routeTransports } from '../legacy/route-types.js';
-import { renderPresentBuses, renderPresentInboxScope, renderUsedRuntime } from '../code/support-files.js';
+import { renderUsedRuntime } from '../code/support-files.js';
 import { renderSymfonyAgain } from '../symfony/place.js';
-import { renderTests, testAmong } from '../legacy/flat-tests.js';
+import { renderFlatRuntime, renderRecordedTests } from '../legacy/flat-update.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
-import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Project } from '../project.js';
 import { planWiring } from '../symfony/plan-wiring.js';
@@ -64,28 +62,11 @@ export function renderAgain(
       : {},
     routeFiles: readRouteFiles(workspace, service),
   };
-  // Handlers and subscribers import these two by name, so every template has them.
-  const tests = (['outbox', 'inbox'] as const).flatMap((role) => {
-    const at = testAmong(files.keys(), role);
-    const written = at === undefined ? [] : renderTests(workspace, service, { role, tables, style, at });
-    // Without their runner, or under one that is not known, they stay as they are.
-    return written.length > 0 || at === undefined
-      ? written
-      : [at, joinPath(at, `../test-database${extension}`)].map((name) => ({
-          file: joinPath(service.outbox, name),
-          content: textOf(name),
-        }));
-  });
-  const flat = (): readonly NewFile[] => [
-    ...renderPresentBuses(workspace, service, tables),
-    ...renderPresentInboxScope(workspace, service, tables),
-    ...(has('join') ? renderJoinFiles(workspace, service, tables) : []),
-    ...(has('store') ? renderOutboxFiles(service, tables, style, { hasDelivery }) : []),
-    ...(has('inbox') ? renderInboxFiles(service, tables, style) : []),
-  ];
   const rendered = [
-    ...tests,
-    ...(service.runtime === undefined ? flat() : renderUsedRuntime(workspace, service, tables, files.keys())),
+    ...renderRecordedTests(workspace, service, tables, files),
+    ...(service.runtime === undefined
+      ? renderFlatRuntime(workspace, service, tables, { has, hasDelivery })
+      : renderUsedRuntime(workspace, service, tables, files.keys())),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))
       ? [
           ...renderRelayFiles(service, tables, relay),
