@@ -184,22 +184,22 @@ describe('EventBridgePublisher with a custom bus', () => {
     const publisher = new EventBridgePublisher(configOf(endpoint), (level, event, fields) =>
       state.log.push({ level, event, ...fields }),
     );
-    vi.useFakeTimers({ toFake: ['performance'] });
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
     onTestFinished(async () => {
-      vi.useRealTimers();
+      clock.mockRestore();
       await publisher.close();
     });
-    return { state, publisher };
+    return { state, publisher, clock };
   }
 
   it('rejects messages while the bus does not exist, also after it is deleted', async () => {
-    const { state, publisher } = await start('ResourceNotFoundException');
+    const { state, publisher, clock } = await start('ResourceNotFoundException');
     const missing = "message: the event bus 'orders' does not exist";
     expect(await outcomeOf(publisher, route)).toBe(missing);
     state.describeError = null;
     expect(await outcomeOf(publisher, route)).toBe('sent');
     state.describeError = 'ResourceNotFoundException';
-    vi.advanceTimersByTime(60_000);
+    clock.mockReturnValue(60_000);
     expect(await outcomeOf(publisher, route)).toBe(missing);
   });
 
@@ -210,9 +210,9 @@ describe('EventBridgePublisher with a custom bus', () => {
   });
 
   it('keeps publishing with a role that may only put events, and warns once', async () => {
-    const { state, publisher } = await start('AccessDeniedException');
+    const { state, publisher, clock } = await start('AccessDeniedException');
     expect(await outcomeOf(publisher, route)).toBe('sent');
-    vi.advanceTimersByTime(86_400_000);
+    clock.mockReturnValue(86_400_000);
     expect(await outcomeOf(publisher, route)).toBe('sent');
     expect(state.log).toMatchObject([{ level: 'warn', event: 'bus-not-verified', bus: 'orders' }]);
   });
