@@ -5,10 +5,11 @@ import { invocation } from '../../core/invocation.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { runtimeEdited, runtimeOutdated, type CodeRule } from '../../plan/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
-import { generatedFile, readGenerated } from '../../workspace/generated.js';
-import { isRuntimeCode } from '../../workspace/layout.js';
+import { generatedFile, readGenerated, tablesOf } from '../../workspace/generated.js';
+import { isRuntimeCode, isSettingsFile } from '../../workspace/layout.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
+import { withSettings } from '../../generate/code/settings.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
 import { renderAgain } from '../../generate/update/render.js';
 
@@ -45,24 +46,31 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
       ...text,
     });
   };
-  let isOutdated = false;
+  const { outbox, inbox, schema } = tablesOf(context.config, generated);
+  const outdated: string[] = [];
   for (const { file, content } of renderAgain(context, service, generated)) {
+    const text = context.workspace.read(file);
+    if (isSettingsFile(file) && text !== null && withSettings(text, { outbox, inbox, schema: schema ?? '' }) !== text)
+      report(runtimeEdited, file, {
+        message: 'These settings name other tables than outboxify.json does.',
+        fix: 'Give both files the names that the database has.',
+      });
     if (!isRuntimeCode(service, file)) continue;
     const recorded = generated.files.get(path.posix.relative(service.outbox, file));
-    const text = context.workspace.read(file);
     if (text !== null && isSameCode(file, withLf(text), content)) continue;
     // The team may edit and delete the files of a flat folder, so only its record counts.
-    if (service.runtime === undefined) isOutdated ||= recorded !== undefined && !isAsRecorded(file, recorded, content);
-    else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) isOutdated = true;
+    if (service.runtime === undefined) {
+      if (recorded !== undefined && !isAsRecorded(file, recorded, content)) outdated.push(file);
+    } else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) outdated.push(file);
     else
       report(runtimeEdited, file, {
         message: 'This file of the run time has been edited.',
         fix: `Save what you need of the edit, then run '${invocation} update --overwrite --write'.`,
       });
   }
-  if (isOutdated)
+  if (outdated.length > 0)
     report(runtimeOutdated, generatedFile(service), {
-      message: `The run time in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version.`,
+      message: `The run time in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version: see '${outdated[0]}'.`,
       fix: `Run '${invocation} update --write'.`,
     });
   return problems;

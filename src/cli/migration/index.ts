@@ -5,6 +5,7 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
+import { isAsRecorded } from '../../editing/same-code.js';
 import { withConnection } from '../../check/schema/connection.js';
 import { introspect } from '../../check/schema/introspect.js';
 import type { TableRole } from '../../sql/tables.js';
@@ -202,12 +203,16 @@ async function recordCode(
   { code, changes, database }: MigrationPlan,
 ): Promise<GeneratedCode | null> {
   if (code.length === 0) return null;
-  // A table's new name is put into the run time that is there.
-  const renamed = withChanges(
-    workspace,
-    changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file)),
-  );
-  return recordFiles(renamed, { ...service, database }, { files: await formatNewFiles(workspace, code), tables });
+  // An older run time gets a table's new name in its text. That is not an edit of the team's.
+  const recorded = readGenerated(workspace, service)?.files;
+  const renamed = changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file));
+  const extended = renamed
+    .filter(({ file, before }) =>
+      isAsRecorded(file, recorded?.get(path.posix.relative(service.outbox, file)) ?? '', before ?? ''),
+    )
+    .map(({ file, after }) => ({ file, content: after ?? '' }));
+  const files = await formatNewFiles(workspace, code);
+  return recordFiles(withChanges(workspace, renamed), { ...service, database }, { files, tables, extended });
 }
 
 /** The schema is that of both tables: a new one would make every command look for those that are there where they are not. */
