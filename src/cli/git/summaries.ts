@@ -8,13 +8,13 @@ function summary(subject: string, branch: string, lines: (quote: Quote) => reado
   return { subject, branch, sections: (quote) => [{ title: 'What changes', lines: lines(quote) }] };
 }
 
-export function initSummary(file: string): Description {
+export function initSummary(file: string, notes: readonly string[] = []): Description {
   const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
     `${quote(file)} lists the detected services. The application does not read it.`,
   ]);
   return {
     ...description,
-    toDo: [`Check the services, databases and folders in ${file}: they were detected, and may be guesses.`],
+    toDo: [`Check the services, databases and folders in ${file}: they were detected, and may be guesses.`, ...notes],
   };
 }
 

@@ -75,7 +75,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     },
     ...sharing.changes,
   ]);
-  await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file));
+  await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file, sharing.notes));
   const { unresolved, stacks } = analysis.result;
   const guesses = findGuesses(workspace);
   if (options.format === 'json') {

@@ -25,6 +25,7 @@ import { relayBuildStep } from '../code/relay-entry.js';
 import { findParts, relayParts } from '../code/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../code/relay-units.js';
 import { routeTransports, withRouteTypes } from '../legacy/route-types.js';
+import { packageName, usesPackage } from '../../workspace/runtime-package.js';
 import { renderPresentBuses } from '../legacy/flat-update.js';
 import { relayDriver } from '../code/variants.js';
 import type { RouteEntry } from '../code/routes.js';
@@ -211,7 +212,7 @@ export async function generateRelay(
       missing: [...new Set(needed)].filter((name) => !packages.has(name)),
       isEmpty: routes.length === 0,
       build: relayBuildStep(workspace, service),
-      checkedRuntime: hasOutboxCheck(known?.files.keys()) ? service.runtime : undefined,
+      checkedRuntime: findCheckedRuntime(service, known),
       leader,
       variable: opensDatabase ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
@@ -223,6 +224,11 @@ export async function generateRelay(
       module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}`,
     }),
   };
+}
+
+function findCheckedRuntime(service: ServiceConfig, known: GeneratedCode | null): string | undefined {
+  if (usesPackage(service)) return `node_modules/${packageName}`;
+  return hasOutboxCheck(known?.files.keys()) ? service.runtime : undefined;
 }
 
 /** The flat layout has no `relay/parts`, and one that the team has edited stays as it is. */

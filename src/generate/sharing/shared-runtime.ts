@@ -56,9 +56,7 @@ export function shareRuntimes(
     }
     services = services.map((each) => (group.includes(each) ? withPlace(each, place) : each));
     changes.push(...(asked?.changes ?? []));
-    notes.push(
-      `${names} share one run time in '${place.runtime}', so each needs a process of its own. ${adviceOn(place, asked !== null)}`,
-    );
+    notes.push(`${names} share one run time in '${place.runtime}'. ${adviceOn(place, asked !== null)}`);
     if (group.some(hasCode))
       notes.push("To move the code that they have, run 'outboxify update --move-runtime --write'.");
   }
