@@ -18,11 +18,13 @@ import { BrokerFault, reasonOf, within } from './publisher.js';
 export class RelayRunner implements OnApplicationBootstrap, BeforeApplicationShutdown {
   private options: RelayOptions | null = null;
   private created: CreatedRelay | null = null;
+  private readonly moduleRef: ModuleRef;
+  private readonly metrics: RelayMetrics;
 
-  constructor(
-    @Inject(ModuleRef) private readonly moduleRef: ModuleRef,
-    @Inject(RelayMetrics) private readonly metrics: RelayMetrics,
-  ) {}
+  constructor(@Inject(ModuleRef) moduleRef: ModuleRef, @Inject(RelayMetrics) metrics: RelayMetrics) {
+    this.moduleRef = moduleRef;
+    this.metrics = metrics;
+  }
 
   onApplicationBootstrap(): void {
     if (process.env['OUTBOX_RELAY'] === 'off') return;
