@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
+import pg from 'pg';
 import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
@@ -11,8 +13,7 @@ import { listFailed } from '../../src/check/schema/operations/failed.js';
 import { readFigures } from '../../src/check/schema/operations/figures.js';
 import { requireTable } from '../../src/check/schema/operations/table.js';
 import { tableSpecs } from '../../src/sql/tables.js';
-import { renderOutboxFiles } from '../../src/generate/code/place.js';
-import { renderRelayFiles } from '../../src/generate/code/relay-files.js';
+import { renderWithImports } from '../../src/generate/code/place.js';
 import { parseConfig } from '../../src/workspace/config.js';
 import { temporaryProject } from '../project.js';
 import { isHere, target, type Dialect, type Target } from './target.js';
@@ -114,38 +115,12 @@ describe.skipIf(!isHere.postgresql)('a partial index', () => {
 describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
   it('are those that store, relay and operations use', async () => {
     const { at, url, tables } = await made('postgresql', { columns: 'debezium' });
-    const service = {
-      name: 'app',
-      root: '.',
-      orm: 'typeorm',
-      buses: [],
-      database: 'postgresql',
-      migrations: null,
-      outbox: 'outbox',
-      databaseUrlEnv: 'DATABASE_URL',
-    } as const;
-    const style = { quotes: 'single', importExtension: '.js' } as const;
-    const code = [
-      ...renderOutboxFiles(service, tables, style),
-      ...renderRelayFiles(service, tables, {
-        style,
-        transports: ['nest'],
-        appModule: { file: 'app.module.ts', name: 'AppModule' },
-      }),
-    ];
-    const inboxInsert = /INSERT INTO \$\{inbox\}.*/;
-    const sqlIn = (file: string, sign: RegExp): string => {
-      const text = code.find((each) => each.file === file)?.content ?? '';
-      const statement = [...text.matchAll(/`([^`]+)`/g)].map(([, sql = '']) => sql).find((sql) => sign.test(sql)) ?? '';
-      return statement.replaceAll(/\$\{(?:outbox|table)\}/g, '"outbox"').replace('${further}', '');
-    };
-    expect(
-      code
-        .filter(({ content }) =>
-          /\b(?:message_type|aggregate_type|aggregate_id)\b/.test(content.replace(inboxInsert, '')),
-        )
-        .map(({ file }) => file),
-    ).toEqual([]);
+    const service = { name: 'app', orm: 'pg', database: 'postgresql', outbox: '.', databaseUrlEnv: 'DATABASE_URL' };
+    const style = { quotes: 'single', importExtension: '', language: 'cjs' };
+    const code = renderWithImports({ service, tables, style }, ['rows.ts', 'relay/rows.ts']);
+    const folder = temporaryProject(Object.fromEntries(code.map(({ file, content }) => [file, content])));
+    const load = createRequire(path.join(folder, 'package.json'));
+    const { insertRows, recordDelivery } = load('./rows.js');
     const event = {
       id: '018f2b6a-0000-7000-8000-000000000001',
       aggregateType: 'order',
@@ -154,21 +129,21 @@ describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
       type: 'order.placed',
       payload: '{}',
     };
-    const filled = (sql: string, ...values: readonly string[]): string =>
-      sql.replaceAll(/\$(\d+)/g, (_, number) => `'${values[Number(number) - 1]}'`);
-    await at.run(filled(sqlIn('outbox/rows.ts', /^INSERT[^]*VALUES/), ...Object.values(event)));
-    await at.run(
-      filled(
-        sqlIn('outbox/rows.ts', /^INSERT[^]*json_to_recordset/),
-        JSON.stringify([{ ...event, id: event.id.replace(/1$/, '2') }]),
-      ),
-    );
     for (const sql of createStatements(tableSpecs.inbox, { schema: null, name: 'inbox', dialect: 'postgresql' }))
       await at.run(sql);
-    await at.run(
-      filled(sqlIn('outbox/rows.ts', inboxInsert).replace('${inbox}', 'inbox'), event.id, 'billing', event.type),
-    );
-    await at.run(filled(sqlIn('outbox/relay/rows.ts', /^SELECT id/), '2020-01-01', '10'));
+    const pool = new pg.Pool({ connectionString: url });
+    try {
+      await insertRows(pool, [event]);
+      await insertRows(
+        pool,
+        ['2', '3'].map((last) => ({ ...event, id: event.id.replace(/1$/, last) })),
+      );
+      expect(await recordDelivery(pool, event.id, 'billing', event.type)).toBe(true);
+      const limits = { from: new Date(0), batchSize: 10, exceptTypes: ['order.paid'] };
+      expect(await load('./relay/rows.js').claimRows(pool, limits)).toMatchObject(Array(3).fill({ type: event.type }));
+    } finally {
+      await pool.end();
+    }
     const rows = await withConnection(
       url,
       async (connection) => {
@@ -183,14 +158,14 @@ describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
       { isWriting: true },
     );
     expect(rows.messages).toMatchObject(
-      ['1', '2'].map((last) => ({
+      ['1', '2', '3'].map((last) => ({
         id: event.id.replace(/1$/, last),
         type: 'order.placed',
         aggregateType: 'order',
         aggregateId: '1',
       })),
     );
-    expect(rows.types).toMatchObject([{ type: 'order.placed', failed: 2 }]);
+    expect(rows.types).toMatchObject([{ type: 'order.placed', failed: 3 }]);
   });
 });
 

@@ -77,7 +77,6 @@ const env = { OUTBOX_TEST_DATABASE_URL: database.url };
 
 /** Statements that take a connection of their own, whatever transaction they are given. */
 const runElsewhere = `import pg from 'pg';
-import type { Handle } from './run';
 async function run(_: unknown, statement: string, values: unknown[] = []) {
   const pool = new pg.Pool({ connectionString: process.env.OUTBOX_TEST_DATABASE_URL });
   const { rows, rowCount } = await pool.query(statement, values).finally(() => pool.end());
@@ -100,7 +99,7 @@ describe.skipIf(!database.available)('the tests that a service in the flat layou
       });
 
       const rows = path.join(cwd, 'src/outbox/rows.ts');
-      const mutated = readFileSync(rows, 'utf8').replace(/import \{ run, type Handle \} .*\n/, () => runElsewhere);
+      const mutated = readFileSync(rows, 'utf8').replace(/import \{ run \} .*\n/, () => runElsewhere);
       expect(mutated).toContain('pg.Pool');
       writeFileSync(rows, mutated);
       const failed = await runTests(cwd, env);
