@@ -43,6 +43,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
           type: 'order.placed',
           aggregateId: '1',
           payload: '{}',
+          storedDelivery: null,
           attempts: 0,
           occurredAt: expect.any(Number) as number,
         });
