@@ -33,6 +33,7 @@ const differences: Readonly<Record<string, (text: string) => string>> = {
   'relay/leader.ts': () => readTemplate('legacy/relay/leader.ts'),
   'relay/listen.mongodb.ts': (text) => `import { openDatabase } from './open-database.js';\n${text}${listenOnMongodb}`,
   'relay/nats-captured.ts': (text) => `${text}\nexport { fillHeaders };\n`,
+  'relay/nest-captured.ts': (text) => edit(text, ['./nats-headers.js', './nats-captured.js']),
   'relay/optional-parts.ts': (text) => allPartsImports + edit(text, ['?? {}', `?? ${allParts}`]),
   'relay/publishers.ts': (text) =>
     edit(
