@@ -1,12 +1,10 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { createRequire } from 'node:module';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
 import { withDatabases } from '../../src/cli/init/database.js';
 import { checkTypes } from '../../src/editing/types-check.js';
-import { codeStyleOf } from '../../src/generate/code/code-style.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
