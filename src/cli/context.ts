@@ -23,6 +23,8 @@ export interface CommandContext {
   readonly configFile: string;
   /** The files of `--subscribers`. */
   readonly subscriberFiles?: readonly string[];
+  /** When the command started, in milliseconds since the epoch. */
+  readonly openedAt?: number;
 }
 
 /** Opens the project that the options name: its configuration, files and the terminal. */
@@ -41,6 +43,7 @@ export async function openContext(options: CommonOptions): Promise<CommandContex
     out,
     configFile: options.config ?? configFileName,
     subscriberFiles: options.subscribers ?? [],
+    openedAt: Date.now(),
   };
 }
 

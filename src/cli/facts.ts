@@ -4,6 +4,7 @@ import { factsOf, type ProjectFacts } from '../plan/facts.js';
 import type { Figures } from '../check/schema/operations/figures.js';
 import { readEvidence } from '../workspace/evidence.js';
 import { notReadProblems } from '../plan/not-read.js';
+import { findProofs } from '../plan/proofs.js';
 import { printable } from '../report/text.js';
 import { analyseProject } from './analyse.js';
 import { assertProject, assertServices, type CommandContext } from './context.js';
@@ -35,7 +36,7 @@ export function projectFacts(
   figures?: ReadonlyMap<string, Figures>,
 ): ProjectFacts {
   const { workspace, config, subscriberFiles } = context;
-  return factsOf({
+  const facts = factsOf({
     workspace,
     config,
     result: analysis.result,
@@ -49,6 +50,8 @@ export function projectFacts(
       ),
     ...(figures === undefined ? {} : { figures }),
   });
+  const services = facts.services.map((service) => service.config);
+  return { ...facts, proofs: findProofs({ workspace, analysis, services }, facts.handlers) };
 }
 
 /** Says what the answer knows nothing of, where the answer itself has no place for it. */

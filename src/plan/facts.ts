@@ -17,6 +17,7 @@ import { findConnectorTypes } from './connector.js';
 import { handlersOf, type HandlerState } from './handlers.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
+import type { ProofState } from './proofs.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 import { hasTableCode } from '../generate/code/table-code.js';
@@ -63,6 +64,8 @@ export interface ProjectFacts {
   /** How the inbox table names each subscriber. */
   readonly consumers: ReadonlyMap<Subscriber, string>;
   readonly evidence: readonly EvidenceRecord[];
+  /** The results of `prove`. No gate reads them. */
+  readonly proofs?: ReadonlyMap<HandlerState, ProofState>;
   /** What databases said just now, by service. */
   readonly figures: ReadonlyMap<string, Figures>;
   /** Milliseconds; what is older than a week is no evidence of how a relay does. */

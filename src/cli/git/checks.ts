@@ -1,6 +1,7 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { isMainBranch, remoteTip } from '../../workspace/branches.js';
 import { dirtyFiles, git, hasRevision, isRepository, succeeds } from '../../workspace/git.js';
+import { isProofFile } from '../../workspace/proofs.js';
 import type { GitOptions } from '../options.js';
 
 /** Throws if git could not commit these files by themselves. Changes nothing. */
@@ -25,9 +26,14 @@ export async function assertCanCommit(cwd: string, options: GitOptions, files: r
   if (typeof options.branch === 'string') await assertNewBranch(cwd, options.branch, options.pr === true);
 }
 
+/** Like `dirtyFiles`, without the results of `prove`, which never stand in the way of a commit. */
+export async function uncommittedWork(cwd: string, files?: readonly string[]): Promise<readonly string[]> {
+  return (await dirtyFiles(cwd, files)).filter((file) => !isProofFile(file));
+}
+
 async function assertClean(cwd: string, { allowDirty }: GitOptions, files: readonly string[]): Promise<void> {
-  const own = files.length === 0 ? [] : await dirtyFiles(cwd, files);
-  const all = allowDirty === true ? [] : await dirtyFiles(cwd);
+  const own = files.length === 0 ? [] : await uncommittedWork(cwd, files);
+  const all = allowDirty === true ? [] : await uncommittedWork(cwd);
   if (all.length > 0)
     throw new ToolError(`The work tree has uncommitted changes: ${listed(all)}.`, {
       code: 'dirty-work-tree',

@@ -1,7 +1,8 @@
 import type { Repository } from '../../wizard/session.js';
 import { contains } from '../../workspace/branches.js';
-import { currentBranch, dirtyFiles, git, isRepository } from '../../workspace/git.js';
+import { currentBranch, git, isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
+import { uncommittedWork } from '../git/checks.js';
 import { findPendingBranches, type PendingBranch } from '../git/pending.js';
 
 /** Returns null outside a git repository. */
@@ -9,7 +10,7 @@ export async function openRepository({ cwd }: CommandContext): Promise<Repositor
   if (!(await isRepository(cwd))) return null;
   return {
     branch: () => currentBranch(cwd),
-    uncommittedFiles: (among) => dirtyFiles(cwd, among),
+    uncommittedFiles: (among) => uncommittedWork(cwd, among),
     switchTo: async (branch) => void (await git(cwd, ['switch', '--quiet', branch])),
     async pendingSetUp() {
       let top: PendingBranch | undefined;

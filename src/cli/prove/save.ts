@@ -1,0 +1,77 @@
+import { statSync } from 'node:fs';
+import path from 'node:path';
+import type { HandlerProof } from '../../core/proof.js';
+import type { HandlerState } from '../../plan/handlers.js';
+import { indexAmongNamesakes } from '../../plan/proofs.js';
+import { readProvedCode } from '../../plan/proved-code.js';
+import { printable } from '../../report/text.js';
+import { addProof, proofPrefix, readProofs, type ProofRecord } from '../../workspace/proofs.js';
+import { diskSink } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import { readProject } from '../facts.js';
+
+/** Stores the result of each handler that the command reached, in place of its last one. */
+export async function saveProofs(
+  context: CommandContext,
+  handlers: readonly HandlerState[],
+  proofs: readonly HandlerProof[],
+  command: readonly string[],
+): Promise<void> {
+  const { cwd, workspace, out } = context;
+  const reached = proofs
+    .filter(({ verdict, observed }) => verdict !== 'not-proved' || observed.calls > 0)
+    .filter((proof) => handlers.some((handler) => isResultOf(proof, handler)));
+  if (reached.length === 0) return;
+  const { analysis, facts } = await readProject(context);
+  const project = { workspace, analysis, services: facts.services.map(({ config }) => config) };
+  const records: ProofRecord[] = [];
+  for (const proof of reached) {
+    const { name, file, verdict, summary, observed } = proof;
+    const handler = facts.handlers.find((each) => isResultOf(proof, each));
+    const code = handler === undefined ? null : readProvedCode(project, handler);
+    if (handler === undefined || code === null || code.files.some((each) => wasEdited(context, each))) {
+      out.note(printable(`The result of '${name}' is not saved: its code was edited during the run.`));
+      continue;
+    }
+    const known = facts.proofs?.get(handler);
+    if (verdict === 'not-proved' && known?.isOutdated === false && known.verdict !== verdict) continue;
+    records.push({
+      name,
+      file,
+      index: indexAmongNamesakes(handler, facts.handlers),
+      stage: handler.stage,
+      verdict,
+      summary,
+      observed,
+      command: withoutArguments(command),
+      recordedAt: new Date().toISOString(),
+      checksum: code.checksum,
+      runtime: code.runtime,
+    });
+  }
+  const prefixes = new Set(records.map(proofPrefix));
+  const replaced = readProofs(workspace).filter((each) => prefixes.has(proofPrefix(each)));
+  diskSink(cwd).apply([
+    ...records.map(addProof),
+    ...replaced.map(({ path: file }) => ({ file, before: workspace.read(file), after: null })),
+  ]);
+}
+
+function isResultOf({ file, line, name }: HandlerProof, handler: HandlerState): boolean {
+  return file === handler.file && line === handler.line && name === handler.name;
+}
+
+function wasEdited({ cwd, openedAt = Infinity }: CommandContext, file: string): boolean {
+  const editedAt = Math.floor(statSync(path.join(cwd, file), { throwIfNoEntry: false })?.mtimeMs ?? 0);
+  // A time in the future comes from another machine's clock.
+  return editedAt > openedAt && editedAt <= Date.now();
+}
+
+/** Any argument or variable may be a secret, so only the program is kept, with the script that a known runner starts. */
+function withoutArguments(command: readonly string[]): string | null {
+  const line = command.join(' ').trim();
+  const [start] =
+    /^(?:(?:npm|pnpm|yarn|bun|composer)(?: run)? |(?:npx|node|php|make) )?[\w.][\w.:/-]*(?=\s|$)/.exec(line) ?? [];
+  if (start === undefined || start.includes('//')) return null;
+  return start === line ? start : `${start} …`;
+}
