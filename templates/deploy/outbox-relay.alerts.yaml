@@ -74,3 +74,13 @@ groups:
         annotations:
           summary: Events of example-service arrive by one path only.
           description: The relay publishes, and no inbox turns a copy away. Either the legacy publish or the relay does not reach the subscribers.
+  # A Node service reports this counter itself, and a Symfony service through its relay.
+  - name: example-service-outbox-switch
+    rules:
+      - alert: OutboxScopesOff
+        expr: sum by (scope) ((outbox_scopes_off_total{job=~"example-service(-outbox-relay)?"} unless outbox_scopes_off_total{job=~"example-service(-outbox-relay)?"} offset 15m) or increase(outbox_scopes_off_total{job=~"example-service(-outbox-relay)?"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "OUTBOX_SCOPES has turned off the scope of {{ $labels.scope }} in example-service."
+          description: Its handlers publish without the outbox, so a crash can lose an event. Unset the variable once its reason is gone.

@@ -62,6 +62,7 @@ const reasons: Readonly<Record<string, Series>> = {
   OutboxRelayStalled: { [relay('outbox_samples_total')]: '9x60' },
   OutboxCopiesMissing: { 'inbox_duplicates_total{job="billing",consumer="billing"}': '500x60' },
   OutboxScopeCommitsEarly: { [earlyCommits]: '3x35 4x25' },
+  OutboxScopesOff: { 'outbox_scopes_off_total{job="orders",scope="order.placed"}': '_x35 1x25' },
   OutboxConnectorGone: { [slot('slot_is_active')]: '0x60' },
   OutboxConnectorBehind: { [slot('slot_confirmed_flush_lsn')]: '3000000000x60' },
   OutboxConnectorLosesEvents: { [slot('safe_wal_size_bytes')]: '3000000000x60' },
@@ -132,6 +133,11 @@ describe.skipIf(!promtool.available)('the alert rules', () => {
     expect(await firing(renamed(healthy))).toEqual([]);
     for (const alert of names.filter((name) => name.startsWith('OutboxConnector')))
       expect(await firing(renamed({ ...healthy, ...reasons[alert] }))).toEqual([alert]);
+  });
+
+  it("report scopes that a Symfony service's relay finds off", async () => {
+    const series = { ...healthy, [relay('outbox_scopes_off_total', ',scope="*"')]: '0+6x60' };
+    expect(await firing(series)).toEqual(['OutboxScopesOff']);
   });
 
   it('report the first early commit of a process', async () => {

@@ -264,7 +264,7 @@ describe('deployment units', () => {
     const [document] = loadAll(unit('outbox-relay.alerts.yaml')) as {
       groups: { name: string; rules: { alert: string; expr: string }[] }[];
     }[];
-    // The second group is about the service's own counters.
+    // The other groups are about the service's own counters.
     const rules = document?.groups[0]?.rules ?? [];
     expect(rules.length).toBeGreaterThan(3);
     const metrics = new RelayMetrics().text();

@@ -13,11 +13,13 @@ use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Scope\LegacySends;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use App\Outbox\Runtime\Storage\Destination;
 use App\Outbox\Runtime\Storage\LegacyNotes;
 use App\Outbox\Runtime\Storage\OutboxMessageFactory;
 use App\Outbox\Runtime\Storage\OutboxRepository;
 use App\Outbox\Runtime\Storage\WrittenEntities;
+use App\Outbox\Runtime\Trace\RowCheck;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
@@ -25,6 +27,9 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
 /** Stores messages in the transaction that saves the data. `app:outbox:dispatch` sends them. */
 class Outbox implements OutboxInterface
 {
+    /** Whether `OUTBOX_SCOPES` has turned the innermost scope off. */
+    private bool $isOff = false;
+
     public function __construct(
         private OutboxRepository $repository,
         private OutboxMessageFactory $factory,
@@ -35,13 +40,15 @@ class Outbox implements OutboxInterface
         private ?LegacySends $legacySends = null,
         private ?LegacyNotes $legacyNotes = null,
         private ?WrittenEntities $written = null,
+        private ?ScopeSwitch $switch = null,
+        private ?RowCheck $rowCheck = null,
     ) {}
 
     /** @param StampInterface[] $stamps */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
     {
         $envelope = Envelope::wrap($message, $stamps);
-        if (0 === $this->transactions->level()) {
+        if (0 === $this->transactions->level() && !$this->isOff) {
             throw new \LogicException(
                 sprintf(
                     'Cannot store "%s" in the outbox: no transaction is open. ' .
@@ -80,6 +87,13 @@ class Outbox implements OutboxInterface
     public function publishThrough(string $port, string $method, array $messages): void
     {
         $service = $this->whitelist->port($port, $method);
+        $tracer = $this->scopes->tracer;
+        $traced = array_map(static fn(object $message) => $tracer->addMessage($message, "$port::$method"), $messages);
+        if ($this->isOff) {
+            $tracer->send($traced, static fn() => $service->$method(...array_values($messages)));
+
+            return;
+        }
         $this->scopes->capturePortCall(
             $messages,
             // A port that returns may have swallowed an error, so only its failure is noted on the row.
@@ -89,13 +103,15 @@ class Outbox implements OutboxInterface
                 false,
             ),
             static fn(array $messages) => $service->$method(...$messages),
+            $traced,
         );
     }
 
     public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
     {
+        $traced = [$this->scopes->tracer->addMessage($arguments, $route, ClientCall::class)];
         if (null === $this->scopes->findListing(ClientCall::class)) {
-            ClientCall::invoke($client, $method, $arguments);
+            $this->scopes->tracer->send($traced, static fn() => ClientCall::invoke($client, $method, $arguments));
 
             return;
         }
@@ -108,6 +124,7 @@ class Outbox implements OutboxInterface
                 false,
             ),
             static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
+            $traced,
         );
     }
 
@@ -125,7 +142,9 @@ class Outbox implements OutboxInterface
 
     public function commitSoFar(): void
     {
-        $this->scopes->commitSoFar();
+        if (!$this->isOff) {
+            $this->scopes->commitSoFar();
+        }
     }
 
     /**
@@ -134,14 +153,30 @@ class Outbox implements OutboxInterface
      */
     public function afterCommit(callable $call): void
     {
-        $this->scopes->afterCommit($call);
+        $run = fn() => $this->scopes->tracer->untraced($call);
+        if ($this->isOff) {
+            $run();
+        } else {
+            $this->scopes->afterCommit($run);
+        }
     }
 
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
     {
-        return $keep
-            ? $this->scopes->runAndKeep($scope, $work, $readCommitted)
-            : $this->scopes->run($scope, $work, false, $readCommitted);
+        [$wasOff, $this->isOff] = [$this->isOff, $this->switch?->isOff($scope->messageClasses) ?? false];
+        try {
+            return $this->scopes->tracer->record(
+                $scope->messageClasses,
+                $this->isOff,
+                fn(): mixed => match (true) {
+                    $this->isOff => $this->scopes->runWithoutScope($work),
+                    $keep => $this->scopes->runAndKeep($scope, $work, $readCommitted),
+                    default => $this->scopes->run($scope, $work, false, $readCommitted),
+                },
+            );
+        } finally {
+            $this->isOff = $wasOff;
+        }
     }
 
     /** @param class-string[] $messageClasses */
@@ -175,6 +210,10 @@ class Outbox implements OutboxInterface
             static fn(array $ids, bool $wasSent) => $notes?->write($ids, $wasSent),
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
+        if (null !== $this->rowCheck && $this->scopes->tracer->isTracing($envelope->getMessage())) {
+            $check = $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
+            $this->scopes->tracer->noteRow($stamp, $check);
+        }
 
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
     }

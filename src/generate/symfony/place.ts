@@ -36,6 +36,14 @@ const shared = [
   'Scope/LegacySends.php',
   'Scope/Scope.php',
   'Scope/Scopes.php',
+  'Scope/ScopeSwitch.php',
+  'Trace/CallStack.php',
+  'Trace/Redaction.php',
+  'Trace/StatementLogger.php',
+  'Trace/TracedMessage.php',
+  'Trace/TraceFolder.php',
+  'Trace/Tracer.php',
+  'Trace/TraceRecord.php',
 ];
 
 const own: Readonly<Record<TableRole, readonly string[]>> = {
@@ -58,6 +66,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/OutboxRow.php',
     'Storage/PayloadCipher.php',
     'Storage/WrittenEntities.php',
+    'Trace/RowCheck.php',
   ],
   inbox: [
     'Inbox.php',

@@ -7,6 +7,7 @@ namespace App\Outbox\Runtime\Doctrine;
 use App\Outbox\BeforeCommit;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Event\OnClearEventArgs;
 use Doctrine\ORM\Event\OnFlushEventArgs;
@@ -41,11 +42,16 @@ final class FlushTransaction
         private EntityManagerInterface $entityManager,
         private Transactions $transactions,
         private Scopes $scopes,
+        private ?ScopeSwitch $switch = null,
     ) {}
 
     public function onFlush(OnFlushEventArgs $event): void
     {
-        if (!$this->isOnOwnConnection($event) || [] === ($this->listeners ??= $this->takeListeners())) {
+        if (!$this->isOnOwnConnection($event)) {
+            return;
+        }
+        $this->scopes->tracer->beginFlush();
+        if ($this->switch?->isOff() || [] === ($this->listeners ??= $this->takeListeners())) {
             return;
         }
         if (0 === $this->transactions->level() && Transactions::hasScheduledWrites(self::managerOf($event))) {
@@ -60,6 +66,7 @@ final class FlushTransaction
         if (!$this->isOnOwnConnection($event)) {
             return;
         }
+        $this->scopes->tracer->endFlush();
         $notify = function () use ($event): void {
             foreach ($this->listeners ?? [] as $listener) {
                 $listener->postFlush($event);

@@ -28,6 +28,9 @@ final class OutboxMiddleware implements MiddlewareInterface
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $this->scopes->releaseRolledBackLocks();
         }
+        if ($this->scopes->tracer->isTracing($envelope->getMessage())) {
+            $this->scopes->tracer->noteDispatch($envelope, $this->transports->reachesBroker($envelope));
+        }
         if ($this->wouldLeaveScope($envelope)) {
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }

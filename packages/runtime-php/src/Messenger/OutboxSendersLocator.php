@@ -25,7 +25,11 @@ final class OutboxSendersLocator implements SendersLocatorInterface
 
     public function getSenders(Envelope $envelope): iterable
     {
-        if (!$this->scopes->isOpen() && !$this->legacySends->isWatching($envelope)) {
+        if (
+            !$this->scopes->isOpen() &&
+            !$this->legacySends->isWatching($envelope) &&
+            !$this->scopes->tracer->isTracing($envelope->getMessage())
+        ) {
             return $this->outboxSenders->getSenders($envelope);
         }
         $senders = [];
@@ -43,10 +47,20 @@ final class OutboxSendersLocator implements SendersLocatorInterface
                 $sender,
                 fn(Envelope $sent): Envelope => $this->scopes->isOpen() && [] !== $names
                     ? $this->scopes->captureSend($sent, $sender, (string) $name, $names)
-                    : $this->legacySends->send($sent, $sender, (string) $name),
+                    : $this->sendNow($sent, $sender, (string) $name),
             );
         }
 
         return $senders;
+    }
+
+    private function sendNow(Envelope $envelope, SenderInterface $sender, string $transport): Envelope
+    {
+        $tracer = $this->scopes->tracer;
+        $traced = $sender instanceof SyncTransport ? null : $tracer->addMessage($envelope->getMessage(), $transport);
+        $tracer->linkRow($traced, $envelope);
+        $send = fn(): Envelope => $this->legacySends->send($envelope, $sender, $transport);
+
+        return $tracer->send([$traced], $send) ?? $envelope;
     }
 }

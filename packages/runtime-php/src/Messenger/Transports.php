@@ -31,6 +31,11 @@ final class Transports
         return array_map('strval', array_keys(self::brokers($senders) ?: $senders));
     }
 
+    public function reachesBroker(Envelope $envelope): bool
+    {
+        return [] !== self::brokers($this->routed($envelope));
+    }
+
     public function isAsynchronous(Envelope $envelope): bool
     {
         $senders = $this->routed($envelope);

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use App\Outbox\Runtime\Storage\OutboxRepository;
 use App\Outbox\Runtime\Storage\OutboxRow;
 
@@ -27,17 +28,23 @@ final class Metrics
         'outbox_publish_errors_total' => 'Sends that failed, by what was at fault: message or broker.',
         'outbox_database_errors_total' => 'Batches and samples that the database failed.',
         'outbox_samples_total' => 'Times that the gauges were read from the database.',
+        'outbox_scopes_off_total' => 'Samples taken while OUTBOX_SCOPES was off in the environment of this relay.',
     ];
 
     /** @var array<string, array<string, int|float>> by name, and by what follows it in a line */
     private array $values = [
         'outbox_published_total' => [],
         'outbox_dropped_total' => [],
+        'outbox_scopes_off_total' => [],
         self::LATENCY => [],
         'outbox_publish_errors_total' => ['{fault="message"}' => 0, '{fault="broker"}' => 0],
     ];
 
-    public function __construct(private OutboxRepository $repository, private Whitelist $whitelist) {}
+    public function __construct(
+        private OutboxRepository $repository,
+        private Whitelist $whitelist,
+        private ?ScopeSwitch $switch = null,
+    ) {}
 
     /** @param array<string, string> $labels */
     public function add(string $name, array $labels = [], int $amount = 1): void
@@ -85,6 +92,10 @@ final class Metrics
         ]);
         $this->values['outbox_failed_count'][''] = array_sum(array_column($failed, 'count'));
         $this->add('outbox_samples_total');
+        // A PHP request keeps no counters, so the relay reports the setting that it shares with the application.
+        foreach ($this->switch?->offFor ?? [] as $name) {
+            $this->add('outbox_scopes_off_total', ['scope' => $name]);
+        }
     }
 
     public function text(): string

@@ -24,9 +24,12 @@ final class Scope
     /** Whether a message for `doctrine://` joins the transaction despite a DispatchAfterCurrentBusStamp. */
     public bool $joinsDeferred = false;
 
+    /** Commits the flush that waits for this scope, if one does. */
+    public ?\Closure $commitFlush = null;
+
     /** @param class-string[] $messageClasses */
     private function __construct(
-        private array $messageClasses,
+        public array $messageClasses,
         public bool $alsoSends,
         public bool $logsSendErrors,
         public Transactions $transactions,

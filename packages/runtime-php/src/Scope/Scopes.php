@@ -7,6 +7,8 @@ namespace App\Outbox\Runtime\Scope;
 use App\Outbox\EventIdStamp;
 use App\Outbox\Runtime\Messenger\CapturingSender;
 use App\Outbox\Runtime\Messenger\DeduplicationLocks;
+use App\Outbox\Runtime\Trace\TracedMessage;
+use App\Outbox\Runtime\Trace\Tracer;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -25,11 +27,15 @@ final class Scopes
 
     private \Closure $findExisting;
 
+    public Tracer $tracer;
+
     public function __construct(
         private LegacySends $legacySends,
         private DeduplicationLocks $locks,
         private ?LoggerInterface $logger = null,
+        ?Tracer $tracer = null,
     ) {
+        $this->tracer = $tracer ?? new Tracer();
         $this->stored = new \WeakMap();
     }
 
@@ -98,12 +104,28 @@ final class Scopes
     /** Runs $work in a transaction that $commit ends, also after an error, and then sends what it has dispatched. */
     public function runBeforeCommit(Scope $scope, \Closure $work, \Closure $commit): void
     {
+        $scope->commitFlush = function () use ($scope, $commit): void {
+            $scope->commitFlush = null;
+            $commit();
+            $this->send($scope->sends, [], true);
+        };
         try {
             $this->runInside($scope, $work);
         } finally {
-            $commit();
-            $this->send($scope->sends, [], true);
+            $scope->commitFlush?->__invoke();
         }
+    }
+
+    /** Runs the work of a scope that is off. A flush that waits for it commits first, as it does without the outbox. */
+    public function runWithoutScope(callable $work): mixed
+    {
+        $outer = $this->open[0] ?? null;
+        if (null !== $outer?->commitFlush && 1 === $outer->transactions->level()) {
+            $this->open = [];
+            ($outer->commitFlush)();
+        }
+
+        return $work();
     }
 
     public function afterCommit(callable $call): void
@@ -179,6 +201,7 @@ final class Scopes
         array $transports,
     ): Envelope {
         $listing = $this->findListing($envelope->getMessage());
+        $traced = $this->tracer->addMessage($envelope->getMessage(), $transport);
         try {
             if (null !== $listing && null === $this->rowOf($envelope)) {
                 $envelope = $this->store(static fn(): Envelope => ($listing->store)($envelope, $transports));
@@ -193,14 +216,14 @@ final class Scopes
             }
         }
         if (null === $listing && $this->open[0]->transactions->cover($sender)) {
-            return $sender->send($envelope);
+            return $this->tracer->sendInTransaction($traced, $envelope, $sender);
         }
+        $this->tracer->linkRow($traced, $envelope);
         if (null === $listing || $listing->alsoSends) {
             $stamps = array_merge(...array_values($envelope->all()));
-            $send = fn(array $messages) => $this->legacySends->send(
-                new Envelope($messages[0], $stamps),
-                $sender,
-                $transport,
+            $send = fn(array $messages) => $this->tracer->send(
+                [$traced],
+                fn() => $this->legacySends->send(new Envelope($messages[0], $stamps), $sender, $transport),
             );
             $this->defer([$envelope->getMessage()], [$this->rowOf($envelope)], $send);
         }
@@ -212,23 +235,27 @@ final class Scopes
      * @param object[]                   $messages
      * @param \Closure(object): Envelope $store
      * @param \Closure(object[]): mixed  $send
+     * @param array<TracedMessage|null>  $traced   with the keys of $messages
      */
-    public function capturePortCall(array $messages, \Closure $store, \Closure $send): void
+    public function capturePortCall(array $messages, \Closure $store, \Closure $send, array $traced = []): void
     {
         if (!$this->isOpen()) {
             throw new \LogicException('Outbox::publishThrough() must be called inside dualPublish() or storeOnly().');
         }
         [$toSend, $rowIds] = [[], []];
-        foreach ($messages as $message) {
-            $rowId = $this->rowOf($this->store(static fn(): Envelope => $store($message)));
+        foreach ($messages as $key => $message) {
+            $envelope = $this->store(static fn(): Envelope => $store($message));
+            $this->tracer->linkRow($traced[$key] ?? null, $envelope);
             if (($this->findListing($message) ?? $this->open[0])->alsoSends) {
                 $toSend[] = $message;
-                $rowIds[] = $rowId;
+                $rowIds[] = $this->rowOf($envelope);
+            } else {
+                unset($traced[$key]);
             }
         }
-        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $rowIds): void {
+        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $rowIds, $traced): void {
             try {
-                $send($messages);
+                $this->tracer->send($traced, static fn() => $send($messages));
             } catch (\Throwable $error) {
                 $this->legacySends->noteFailed($rowIds);
 

@@ -10,6 +10,7 @@ use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
 use App\Outbox\Runtime\Scope\LegacySends;
 use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Messenger\Envelope;
@@ -66,6 +67,7 @@ final class OutboxChecks
     /** Gives $check a closure that dispatches a probe, its broker and its new id. Deletes only the row with that id. */
     public function withProbe(\Closure $check): void
     {
+        Probe::expect(!(new ScopeSwitch())->isOff(), 'OUTBOX_SCOPES is off. Run this with OUTBOX_SCOPES=on.');
         [$broker, $stamp] = [new FakeBroker(), new EventIdStamp()];
         $senders = new OutboxSendersLocator($broker, $this->scopes, $this->legacySends);
         $bus = new MessageBus([new SendMessageMiddleware($senders)]);

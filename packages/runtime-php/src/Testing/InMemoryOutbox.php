@@ -8,6 +8,8 @@ use App\Outbox\ClientCall;
 use App\Outbox\EventIdStamp;
 use App\Outbox\OutboxInterface;
 use App\Outbox\Runtime\EventId;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
+use App\Outbox\Runtime\Trace\Tracer;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBusInterface;
 
@@ -50,7 +52,7 @@ final class InMemoryOutbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        return $work();
+        return self::run($messageClasses, $work);
     }
 
     public function storeOnly(
@@ -60,7 +62,7 @@ final class InMemoryOutbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        return $work();
+        return self::run($messageClasses, $work);
     }
 
     public function publishThrough(string $port, string $method, array $messages): void
@@ -80,7 +82,7 @@ final class InMemoryOutbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        return $work();
+        return self::run([], $work);
     }
 
     public function commitSoFar(): void {}
@@ -88,6 +90,12 @@ final class InMemoryOutbox implements OutboxInterface
     public function afterCommit(callable $call): void
     {
         $call();
+    }
+
+    /** The record tells `outboxify prove` that the handler ran against mocks. */
+    private static function run(array $messageClasses, callable $work): mixed
+    {
+        return (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work);
     }
 
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */

@@ -1,0 +1,69 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Trace;
+
+use App\Outbox\OutboxInterface;
+use App\Outbox\Runtime\Doctrine\InboxTable;
+use App\Outbox\Runtime\Storage\LegacyNotes;
+use App\Outbox\Runtime\Storage\OutboxMessageFactory;
+use App\Outbox\Runtime\Storage\OutboxRepository;
+use Doctrine\Persistence\ObjectManager;
+
+/** @internal finds the application's code in the call stack */
+final class CallStack
+{
+    private const STORAGE = [
+        OutboxRepository::class,
+        OutboxMessageFactory::class,
+        LegacyNotes::class,
+        InboxTable::class,
+    ];
+
+    /** @return array{string, string} the `file:line` and the `Class.method` of the innermost call in the application */
+    public static function findCaller(): array
+    {
+        $frames = debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS);
+        foreach ($frames as $index => $frame) {
+            $class = $frames[$index + 1]['class'] ?? '';
+            if (isset($frame['file']) && !self::isLibrary($frame['file'], $class)) {
+                $name = substr((string) strrchr("\\$class", '\\'), 1) . '.' . ($frames[$index + 1]['function'] ?? '');
+
+                return ["{$frame['file']}:{$frame['line']}", 1 === preg_match('/^\w+\.\w+$/', $name) ? $name : ''];
+            }
+        }
+
+        return ['', ''];
+    }
+
+    /** Whether the run time is working on its own tables. */
+    public static function isInStorage(): bool
+    {
+        foreach (debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS) as $frame) {
+            $class = $frame['class'] ?? '';
+            // The relay may be further out, and call a handler through `sync://`.
+            if (Tracer::class === $class && 'record' === $frame['function']) {
+                break;
+            }
+            if ([] !== array_filter(self::STORAGE, static fn(string $own): bool => is_a($class, $own, true))) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public static function isInPostFlush(): bool
+    {
+        return \in_array('postFlush', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS), 'function'), true);
+    }
+
+    private static function isLibrary(string $file, string $class): bool
+    {
+        return str_starts_with($file, \dirname(__DIR__) . \DIRECTORY_SEPARATOR) ||
+            1 === preg_match('/^(?:Doctrine|Symfony|Psr|Container\w+)\\\\/', $class) ||
+            is_a($class, OutboxInterface::class, true) ||
+            is_a($class, ObjectManager::class, true);
+    }
+}

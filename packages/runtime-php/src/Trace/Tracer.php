@@ -1,0 +1,245 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Trace;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\Runtime\Doctrine\Sql;
+use Doctrine\ORM\EntityManagerInterface;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
+
+/** @internal writes a record of each outbox scope for `outboxify prove`, while `OUTBOX_TRACE` names a folder */
+final class Tracer
+{
+    private const CONTROL = '/^\s*(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|SET TRANSACTION)\b/i';
+    private const WRITE = '/^(?:WITH\b.*[()] ?)?(?:INSERT|UPDATE|DELETE|REPLACE(?! ?\()|MERGE|TRUNCATE|CALL)\b/i';
+
+    private ?TraceFolder $folder;
+
+    /** @var list<TraceRecord> */
+    private array $open = [];
+
+    /** @var list<TracedMessage> those with a row in the open transaction */
+    private array $uncommitted = [];
+
+    /** @var list<array> the statements of the latest flush */
+    private array $flushed = [];
+
+    private bool $isFlushing = false;
+
+    /** @var \WeakMap<object, true> */
+    private \WeakMap $connections;
+
+    /** @var \WeakMap<EventIdStamp, \Closure> */
+    private \WeakMap $rowChecks;
+
+    /** @var \WeakMap<object, list<TraceRecord>> for messages that Messenger may send after their scopes have ended */
+    private \WeakMap $dispatchedIn;
+
+    public function __construct(private ?EntityManagerInterface $entityManager = null, ?LoggerInterface $logger = null)
+    {
+        $this->folder = TraceFolder::fromEnvironment($logger);
+        [$this->connections, $this->rowChecks, $this->dispatchedIn] = [new \WeakMap(), new \WeakMap(), new \WeakMap()];
+    }
+
+    /** @param class-string[] $events */
+    public function record(array $events, bool $isOff, callable $scope): mixed
+    {
+        if (null === $this->folder) {
+            return $scope();
+        }
+        $this->watchConnection();
+        $this->open[] = $record = TraceRecord::create($events, $isOff);
+        // The writes that a listener announces precede its scope.
+        $record->statements = CallStack::isInPostFlush() ? $this->flushed : [];
+        try {
+            return $scope();
+        } catch (\Throwable $error) {
+            $record->error = Redaction::error($error);
+
+            throw $error;
+        } finally {
+            array_pop($this->open);
+            $this->readRows(array_filter($record->messages, static fn($each): bool => $each->fields['isStored']));
+            $record->hasEnded = true;
+            $this->folder->write($record->toArray());
+        }
+    }
+
+    public function untraced(callable $work): mixed
+    {
+        [$before, $this->open, $this->isFlushing] = [[$this->open, $this->isFlushing], [], false];
+        try {
+            return $work();
+        } finally {
+            [$this->open, $this->isFlushing] = $before;
+        }
+    }
+
+    public function isTracing(object $message): bool
+    {
+        return [] !== $this->open || isset($this->dispatchedIn[$message]);
+    }
+
+    public function beginFlush(): void
+    {
+        if (null !== $this->folder) {
+            $this->watchConnection();
+            [$this->flushed, $this->isFlushing] = [[], true];
+        }
+    }
+
+    public function endFlush(): void
+    {
+        $this->isFlushing = false;
+    }
+
+    /** A listed message that reaches no broker counts as mocked: a test has routed it to `sync://`, or nowhere. */
+    public function noteDispatch(Envelope $envelope, bool $reachesBroker): void
+    {
+        $message = $envelope->getMessage();
+        unset($this->dispatchedIn[$message]);
+        if ([] === $this->open || null !== $envelope->last(ReceivedStamp::class)) {
+            return;
+        }
+        if (null !== $envelope->last(DispatchAfterCurrentBusStamp::class)) {
+            $this->dispatchedIn[$message] = $this->open;
+        }
+        if (!$reachesBroker && \in_array($message::class, array_merge(...array_column($this->open, 'events')), true)) {
+            $traced = $this->addMessage($message, 'sync://');
+            $traced->fields['isMocked'] = $traced->fields['isSent'] = true;
+        }
+    }
+
+    /** Returns null outside a traced scope. */
+    public function addMessage(object|array $body, string $destination, ?string $type = null): ?TracedMessage
+    {
+        $records = \is_object($body) ? $this->dispatchedIn[$body] ?? $this->open : $this->open;
+
+        return [] === $records
+            ? null
+            : TracedMessage::addTo($records, $type ?? get_debug_type($body), $destination, $body);
+    }
+
+    /** @param \Closure(): string $check */
+    public function noteRow(EventIdStamp $stamp, \Closure $check): void
+    {
+        $this->rowChecks[$stamp] = $check;
+    }
+
+    /** Ties a message to the outbox row of its envelope, if that has one. */
+    public function linkRow(?TracedMessage $message, Envelope $envelope): void
+    {
+        $stamp = null === $message ? null : $envelope->last(EventIdStamp::class);
+        if (null !== $stamp && isset($this->rowChecks[$stamp])) {
+            $message->checkRow = $this->rowChecks[$stamp];
+            $this->uncommitted[] = $message;
+        }
+    }
+
+    /** Sends to a `doctrine://` transport inside the transaction, which stores the message as the outbox would. */
+    public function sendInTransaction(?TracedMessage $message, Envelope $envelope, object $transport): Envelope
+    {
+        $sent = $this->untraced(static fn(): Envelope => $transport->send($envelope));
+        if (null !== $message) {
+            $id = $sent->last(TransportMessageIdStamp::class)?->getId();
+            $message->checkRow = static fn(): string => null === $transport->find($id) ? 'missing' : 'deliverable';
+            $this->uncommitted[] = $message;
+        }
+
+        return $sent;
+    }
+
+    /**
+     * Calls $send, unless a crash pass drops it.
+     *
+     * @param array<TracedMessage|null> $messages
+     */
+    public function send(array $messages, \Closure $send): mixed
+    {
+        $messages = array_filter($messages);
+        if ([] === $messages) {
+            return $send();
+        }
+        $spared = $this->folder->findSparedSites();
+        $stored = array_filter($messages, static fn(TracedMessage $each): bool => null !== $each->checkRow);
+        $isDropped =
+            null !== $spared &&
+            $stored === $messages &&
+            [] === array_intersect(array_column(reset($messages)->records, 'site'), $spared);
+        foreach ($messages as $message) {
+            $message->fields['isSent'] = !$isDropped;
+        }
+        $this->readRows($messages, true);
+
+        return $isDropped ? null : $this->untraced($send);
+    }
+
+    private function watchConnection(): void
+    {
+        $connection = $this->entityManager?->getConnection();
+        if (null !== $connection && !isset($this->connections[$connection])) {
+            $this->connections[$connection] = true;
+            StatementLogger::attach($connection, fn(string $sql) => $this->beforeStatement($sql));
+        }
+    }
+
+    private function beforeStatement(string $sql): void
+    {
+        if (\in_array($sql, ['BEGIN', 'COMMIT', 'ROLLBACK'], true)) {
+            foreach ($this->open as $record) {
+                $record->noteTransaction('BEGIN' === $sql);
+            }
+            // Nothing may follow a caller's commit, so the rows are read now, and again at a send or a scope's end.
+            [$messages, $this->uncommitted] = [$this->uncommitted, []];
+            $this->readRows('COMMIT' === $sql ? $messages : []);
+        }
+        $isWatched = [] !== $this->open || $this->isFlushing;
+        if (!$isWatched || 1 === preg_match(self::CONTROL, $sql) || CallStack::isInStorage()) {
+            return;
+        }
+        $text = Redaction::statement($sql, $this->untraced([new Sql($this->entityManager), 'isMysql']));
+        [$site] = CallStack::findCaller();
+        $statement = ['text' => $text, 'site' => $site, 'isWrite' => 1 === preg_match(self::WRITE, $text)];
+        foreach ($this->open as $record) {
+            $record->statements[] = $statement;
+        }
+        if ($this->isFlushing) {
+            $this->flushed[] = $statement;
+        }
+    }
+
+    /**
+     * Updates the messages from their rows, and writes those of their records again that have ended.
+     *
+     * @param TracedMessage[] $messages
+     * @param bool            $mustExist otherwise a missing row was rolled back
+     */
+    private function readRows(array $messages, bool $mustExist = false): void
+    {
+        $changed = [];
+        foreach ($messages as $message) {
+            try {
+                $row = null === $message->checkRow ? null : $this->untraced($message->checkRow);
+            } catch (\Throwable) {
+                $row = 'unreadable';
+            }
+            $isStored = $message->fields['isStored'] = !\in_array($row, [null, 'missing', 'unreadable'], true);
+            unset($message->fields['row']);
+            if (null !== $row && ($isStored || $mustExist) && null !== $this->folder->findSparedSites()) {
+                $message->fields['row'] = $row;
+            }
+            foreach ($message->records as $record) {
+                $changed += $record->hasEnded ? [spl_object_id($record) => $record] : [];
+            }
+        }
+        foreach ($changed as $record) {
+            $this->folder->write($record->toArray());
+        }
+    }
+}

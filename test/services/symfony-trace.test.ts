@@ -1,0 +1,199 @@
+import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { crashFile, type TraceRecord } from '../../src/prove/record.js';
+import { php, Shop } from './symfony-runtime/shop.js';
+import { isHere } from './target.js';
+
+const off = { OUTBOX_SCOPES: 'off' };
+const place = (stage = 'dualPublish', id = 1): string => `
+  $this->outbox->${stage}([OrderPlaced::class], function () {
+    $this->save(${id});
+    $this->send(new OrderPlaced(${id}));
+    $this->outbox->publishThrough(EventBus::class, 'publish', [new OrderPlaced(${id})]);
+  });`;
+
+const listener = String.raw`<?php
+namespace Acme\Shop;
+class Listener {
+  public function __construct(private Outbox\OutboxInterface $outbox, private \Closure $work) {}
+  #[Outbox\BeforeCommit]
+  public function postFlush(): void { $this->outbox->dualPublish([Message\OrderPlaced::class], $this->work); }
+  public function publish(): void { $this->outbox->publishWith('route', $this->work, '__invoke', 'secret'); }
+}`;
+
+describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+  describe.skipIf(!php.available || !isHere[dialect])('OUTBOX_SCOPES and OUTBOX_TRACE', () => {
+    let shop: Shop;
+    let passes = 0;
+    beforeAll(async () => {
+      shop = await Shop.create(dialect, {
+        prepare: (root) => writeFileSync(path.join(root, 'src/Listener.php'), listener),
+      });
+    });
+    beforeEach(() => shop.reset());
+
+    /** With `crashAge`, the folder has a crash file that is so many seconds old. */
+    async function trace(code: string, env = {}, crashAge?: number): Promise<TraceRecord[]> {
+      const folder = shop.file(`trace-${(passes += 1)}`);
+      if (crashAge !== undefined) {
+        mkdirSync(folder);
+        writeFileSync(path.join(folder, crashFile), '[]');
+        utimesSync(path.join(folder, crashFile), 0, Date.now() / 1000 - crashAge);
+      }
+      await shop.run(code, { ...env, OUTBOX_TRACE: folder });
+      const records = readdirSync(folder)
+        .filter((name) => name !== crashFile)
+        .flatMap((name) => readFileSync(path.join(folder, name), 'utf8').trim().split('\n'))
+        .map((line) => JSON.parse(line) as TraceRecord);
+      return [...new Map(records.map((record) => [record.id, record])).values()];
+    }
+
+    it.each(['dualPublish', 'storeOnly'])('record the same steps with %s off and on', async (stage) => {
+      const common = {
+        site: expect.stringMatching(/scenario-\d+\.php:\d+$/) as string,
+        events: ['Acme\\Shop\\Message\\OrderPlaced'],
+        outcome: 'returned',
+        statements: [{ text: expect.stringMatching(/^INSERT INTO purchase .*\(\?\)$/) as string, isWrite: true }],
+      };
+      const messages = (state: object): object[] =>
+        ['async', 'Acme\\Shop\\Bus\\EventBus::publish'].map((destination) => ({ destination, ...state }));
+      expect(await trace(place(stage), off)).toMatchObject([
+        { ...common, scope: 'off', transactionMs: null, messages: messages({ isSent: true, isStored: false }) },
+      ]);
+      expect([shop.sent().length, await shop.rows()]).toEqual([2, []]);
+      expect(await trace(place(stage, 2))).toMatchObject([
+        {
+          ...common,
+          scope: 'on',
+          transactionMs: expect.any(Number) as number,
+          messages: messages({ isSent: stage === 'dualPublish', isStored: true }),
+        },
+      ]);
+    });
+
+    it('keep values out of a record', async () => {
+      const literals =
+        dialect === 'postgresql'
+          ? String.raw`'\', 'secret', E'\'secret', $a$ 'secret $a$`
+          : String.raw`'\'secret', "secret"`;
+      const [record] = await trace(`
+        $this->attempt(fn () => $this->outbox->dualPublish([], function () {
+          $this->em->getConnection()->fetchOne(<<<'SQL'
+            /* it's secret */ SELECT ${literals}, 'a''secret', -47.11 -- secret
+            SQL);
+          $this->outbox->publishWith('route', fn () => null, '__invoke', ['secret' => (object) ['secret' => 'secret']]);
+          throw new DomainException('secret', 7);
+        }));`);
+      expect(record).toMatchObject({
+        error: 'DomainException 7',
+        statements: [{ text: 'SELECT ?', isWrite: false }],
+        messages: [{ shape: '[[{*: string}]]' }],
+      });
+      expect(JSON.stringify(record)).not.toContain('secret');
+    });
+
+    it('drop the sends of stored messages in a crash pass, and judge their rows', async () => {
+      const records = await trace(
+        `${place()}
+        $this->outbox->dualPublish([Note::class], fn () => $this->send(new Note(1)));
+        foreach (["UPDATE outbox SET payload = %s", 'DELETE FROM outbox'] as $sql) {
+          $this->outbox->dualPublish([OrderPlaced::class], function () use ($sql) {
+            $db = $this->em->getConnection();
+            $other = $db->quote($db->fetchOne('SELECT payload FROM outbox ORDER BY id'));
+            $this->send(new OrderPlaced(2));
+            $db->executeStatement(sprintf($sql, $other));
+          });
+        }
+        $this->outbox->transactional(fn () => [$this->send(new Reminder(3)), $this->send(new OrderPlaced(4))]);`,
+        {},
+        0,
+      );
+      expect(records.map(({ messages }) => messages.map(({ row }) => row))).toEqual([
+        ['deliverable', 'deliverable'],
+        ['refused'],
+        ['changed'],
+        ['missing'],
+        ['deliverable', undefined],
+      ]);
+      expect(shop.sent()).toMatchObject([{ orderId: 4 }]);
+    });
+
+    if (dialect !== 'postgresql') return;
+
+    it('send as usual with an old crash file, a folder that cannot be written, or an unknown value', async () => {
+      await trace(place(), {}, 60);
+      await shop.run(place('dualPublish', 2), { OUTBOX_TRACE: shop.file('sent.jsonl/x'), OUTBOX_SCOPES: 'of' });
+      expect([shop.sent().length, (await shop.rows()).length]).toEqual([4, 4]);
+    });
+
+    it('log the setting once', async () => {
+      const env = { ...off, SHELL_VERBOSITY: '1' };
+      const { output } = await shop.start(['app:outbox:dispatch', '--once'], env).ended;
+      expect(output.match(/OUTBOX_SCOPES is "off"/g)).toHaveLength(1);
+    });
+
+    it('turn off only the named scopes', async () => {
+      const code = `${place('storeOnly')} $this->outbox->storeOnly([OrderShipped::class], fn () => null);`;
+      const records = await trace(code, { OUTBOX_SCOPES: 'off:Shipped, OrderPlaced' });
+      expect(records.map(({ scope }) => scope)).toEqual(['off', 'on']);
+    });
+
+    it('leave an inbox on, which a batch that is off does not commit', async () => {
+      await shop.run(
+        `$message = (object) ['eventId' => (string) Uuid::v4()];
+        foreach ([1, 2, 3] as $id) {
+          $this->attempt(fn () => $this->inbox->handleOnce($message, 'shop', fn () => $this->outbox->storeOnly([], function () use ($id) {
+            $this->em->getConnection()->insert('purchase', ['id' => $id]);
+            $this->outbox->commitSoFar();
+            1 === $id && throw new Exception();
+          })));
+        }`,
+        off,
+      );
+      expect(await shop.purchases()).toEqual([2]);
+    });
+
+    it.each(['on', 'off', 'off:OrderPlaced'])('hold a flush only for a listener that is on: %s', async (value) => {
+      const records = await trace(
+        String.raw`$this->em->getEventManager()->addEventListener('postFlush', new Acme\Shop\Listener(
+          $this->outbox,
+          fn () => $this->send(new OrderPlaced($this->em->getConnection()->getTransactionNestingLevel())),
+        ));
+        $this->save(1);`,
+        { OUTBOX_SCOPES: value },
+      );
+      expect(shop.sent()).toMatchObject([{ orderId: value === 'on' ? 1 : 0 }]);
+      expect(records).toMatchObject([
+        {
+          caller: 'Listener.postFlush',
+          statements: [{ isWrite: true }],
+          messages: [{ isSent: true, isStored: value === 'on' }],
+        },
+      ]);
+    });
+
+    it("count a row as stored only if the caller's transaction commits", async () => {
+      const records = await trace(`$db = $this->em->getConnection();
+        $db->beginTransaction(); ${place('storeOnly')} $db->rollBack();
+        $db->beginTransaction(); ${place('storeOnly', 2)} $db->commit();`);
+      expect(records.map(({ messages }) => messages[0]?.isStored)).toEqual([false, true]);
+    });
+
+    it('record a message that Messenger holds until the scope has ended', async () => {
+      const code = `$this->send(new Call(fn () => $this->outbox->dualPublish(
+        [OrderPlaced::class],
+        fn () => $this->send(new OrderPlaced(1), new DispatchAfterCurrentBusStamp()),
+      )));`;
+      expect(await trace(code, off)).toMatchObject([{ messages: [{ isSent: true }] }]);
+    });
+
+    it.each([
+      ['in-memory://', { isMocked: false, isStored: true }],
+      ['sync://', { isMocked: true, isStored: false }],
+    ])('tell whether %s lets a message be stored', async (AMQP_DSN, message) => {
+      const code = `$this->attempt(fn () => $this->outbox->dualPublish([StockChanged::class], fn () => $this->send(new StockChanged(1))));`;
+      expect((await trace(code, { AMQP_DSN })).at(-1)).toMatchObject({ messages: [message] });
+    });
+  });
+});
