@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { crashFile, type TraceRecord } from '../../src/prove/record.js';
+import { eventually, freePort } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
@@ -19,7 +20,7 @@ class Listener {
   public function __construct(private Outbox\OutboxInterface $outbox, private \Closure $work) {}
   #[Outbox\BeforeCommit]
   public function postFlush(): void { $this->outbox->dualPublish([Message\OrderPlaced::class], $this->work); }
-  public function publish(): void { $this->outbox->publishWith('route', $this->work, '__invoke', 'secret'); }
+  // Naming InMemoryOutbox and $outbox->publishWith() gets their classes generated.
 }`;
 
 describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
@@ -127,10 +128,26 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect([shop.sent().length, (await shop.rows()).length]).toEqual([4, 4]);
     });
 
-    it('log the setting once', async () => {
-      const env = { ...off, SHELL_VERBOSITY: '1' };
-      const { output } = await shop.start(['app:outbox:dispatch', '--once'], env).ended;
-      expect(output.match(/OUTBOX_SCOPES is "off"/g)).toHaveLength(1);
+    it('neither drop nor judge the messages of a site that the crash file spares', async () => {
+      const spare = `file_put_contents(getenv('OUTBOX_TRACE').'/${crashFile}', json_encode([__FILE__.':'.__LINE__]));`;
+      const [record] = await trace(spare + place().replaceAll('\n', ''), {}, 0);
+      expect(record?.messages.map(({ row }) => row)).toEqual([undefined, undefined]);
+      expect(shop.sent()).toHaveLength(2);
+    });
+
+    it("show in the log, once, and in the relay's metrics", async () => {
+      const port = String(await freePort());
+      const relay = shop.start(['app:outbox:dispatch', '-v'], { ...off, OUTBOX_MONITORING_PORT: port });
+      const metrics = (): Promise<string> =>
+        fetch(`http://127.0.0.1:${port}/metrics`).then((response) => response.text(), String);
+      await eventually(metrics, (text) => /^outbox_scopes_off_total\{scope="\*"\} [1-9]/m.test(text));
+      relay.kill('SIGKILL');
+      expect((await relay.ended).output.match(/OUTBOX_SCOPES is "off"/g)).toHaveLength(1);
+    });
+
+    it('record a scope of InMemoryOutbox, without statements', async () => {
+      const code = String.raw`(new Acme\Shop\Outbox\Runtime\Testing\InMemoryOutbox())->storeOnly([], fn () => null);`;
+      expect(await trace(code, off)).toMatchObject([{ scope: 'off', statements: [] }]);
     });
 
     it('turn off only the named scopes', async () => {

@@ -40,19 +40,15 @@ final class TraceFolder
         }
     }
 
-    /**
-     * `outboxify prove` keeps touching the crash file, so one that is left over drops nothing.
-     *
-     * @return list<string>|null the sites whose sends the crash pass spares; null outside a crash pass
-     */
-    public function findSparedSites(): ?array
+    /** `outboxify prove` keeps touching the crash file, so one that is left over drops nothing. */
+    public function dropsSendsOf(string $site): bool
     {
         $file = $this->path . '/' . self::CRASH_FILE;
         clearstatcache();
         // The backslash keeps a test's mock of the clock out.
         $isFresh = @is_file($file) && abs(\time() - (int) @filemtime($file)) < self::CRASH_FILE_LIFETIME_IN_SECONDS;
-        $sites = $isFresh ? json_decode((string) @file_get_contents($file), true) : null;
+        $spared = $isFresh ? json_decode((string) @file_get_contents($file), true) : null;
 
-        return \is_array($sites) ? $sites : null;
+        return \is_array($spared) && !\in_array($site, $spared, true);
     }
 }

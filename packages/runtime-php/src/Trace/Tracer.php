@@ -166,18 +166,18 @@ final class Tracer
         if ([] === $messages) {
             return $send();
         }
-        $spared = $this->folder->findSparedSites();
-        $stored = array_filter($messages, static fn(TracedMessage $each): bool => null !== $each->checkRow);
-        $isDropped =
-            null !== $spared &&
-            $stored === $messages &&
-            [] === array_intersect(array_column(reset($messages)->records, 'site'), $spared);
+        $isDropped = $messages === array_filter($messages, [$this, 'isDropped']);
         foreach ($messages as $message) {
             $message->fields['isSent'] = !$isDropped;
         }
         $this->readRows($messages, true);
 
         return $isDropped ? null : $this->untraced($send);
+    }
+
+    private function isDropped(TracedMessage $message): bool
+    {
+        return null !== $message->checkRow && $this->folder->dropsSendsOf(end($message->records)->site);
     }
 
     private function watchConnection(): void
@@ -231,7 +231,7 @@ final class Tracer
             }
             $isStored = $message->fields['isStored'] = !\in_array($row, [null, 'missing', 'unreadable'], true);
             unset($message->fields['row']);
-            if (null !== $row && ($isStored || $mustExist) && null !== $this->folder->findSparedSites()) {
+            if (($isStored || $mustExist) && $this->isDropped($message)) {
                 $message->fields['row'] = $row;
             }
             foreach ($message->records as $record) {
