@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import type { Bus } from '../../packages/runtime/src/capture.js';
 import type { ScopeOptions } from '../../packages/runtime/src/scope.js';
 import { describeInbox, type Kit } from './inbox-table.js';
+import { describeSwitches } from './trace-table.js';
 import { describeJoin } from './join-table.js';
 import { describePartialInbox } from './partial-inbox-table.js';
 import { describeNotes } from './note-table.js';
@@ -350,6 +351,7 @@ export function describeDriver(
       describeInbox(kit, hasSavepoints);
       describeNotes(kit, bus);
       if (isJoined) describeJoin(kit, hasSavepoints);
+      if (isJoined) describeSwitches(kit);
       if (isJoined) describePartialInbox(kit);
 
       // MikroORM 7 does not return a connection to the pool if its ROLLBACK fails.

@@ -7,8 +7,11 @@ import { expectCall, reportsResult, watchResult, watchSend } from './legacy-send
 import type { OnSent } from './legacy-send.js';
 import { findMock, isTestRun, lacksSettings } from './mocks.js';
 import { reportUnstored } from './scope-reports.js';
-import { commitSoFar, frames, nameOf, runtime, track } from './scope.js';
-import type { Frame, SendMode } from './scope.js';
+import { currentTrace } from './scope-trace.js';
+import type { Trace } from './scope-trace.js';
+import { traceMessages } from './scope-trace-messages.js';
+import { commitSoFar, frames, nameOf, outside, runtime, track } from './scope.js';
+import type { Frame, ScopeOptions, SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
 /** A call of a broker's client. */
@@ -54,12 +57,12 @@ export interface Bus {
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
-  if (frame === null || client === null || client === undefined) return client;
+  if ((frame === null && traceFor(bus) === null) || client === null || client === undefined) return client;
   const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
   const get =
     (_: object, method: string) =>
     (...args: unknown[]) =>
-      defer(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
+      publish(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
         onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
       );
   return new Proxy({}, { get }) as Client;
@@ -72,12 +75,12 @@ export function captureCall<Args extends unknown[] | [], Result>(
   send: (...args: Args) => Result,
 ): Result {
   const frame = frameFor(bus);
-  if (frame === null) return send(...call.args);
+  if (frame === null) return publish(null, bus, call, () => send(...call.args)) as Result;
   // The callback for a function of a package is nothing but its call, so it has that call's result.
   const isPlain = bus.transport === 'call';
   const given = isPlain ? { ...call, notesSend: true } : call;
   let hasRun = false;
-  const answer = defer(frame, bus, { ...given, isBlock: true }, (sent, onSent) => {
+  const answer = publish(frame, bus, { ...given, isBlock: true }, (sent, onSent) => {
     hasRun = true;
     const run = (): Result => send(...(sent as Args));
     if (onSent === undefined) return run();
@@ -102,7 +105,7 @@ function frameFor({ transport }: Bus): Frame | null {
   const frame = frames.getStore();
   if (frame === undefined || frame.scope.isOpen) return frame ?? null;
   const { scope, options } = frame;
-  if (!options.events.some((route) => route.transport === transport)) return null;
+  if (options.isOff === true || !options.events.some((route) => route.transport === transport)) return null;
   reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
   if (!scope.hasCommittedEarly)
     console.error(
@@ -116,17 +119,44 @@ type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
 /** `isBlock`: the send is the callback of `captureCall`, which waits for the client's result itself. */
 type Call = ClientCall & { readonly isBlock?: boolean };
 
+function traceFor({ transport }: Bus): Trace | null {
+  const trace = currentTrace();
+  return trace?.routes.some((route) => route.transport === transport) === true ? trace : null;
+}
+
+/** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
+function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown {
+  const trace = traceFor(bus);
+  if (trace === null) return frame === null ? send(call.args) : defer(frame, bus, call, send);
+  const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
+  const traced = traceMessages(trace, previewRows(trace.routes, bus, call), isMocked);
+  if (frame === null) return traced.send(() => send(call.args));
+  const before = frame.scope.deferred.length;
+  const result = defer(frame, bus, call, (args, onSent) => traced.send(() => send(args, onSent)));
+  traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));
+  return result;
+}
+
+/** Reads a call without answering its callback or using up the ids of its scope. */
+function previewRows(events: readonly CapturedRoute[], bus: Bus, call: Call): readonly OutboxRow[] | null {
+  try {
+    return outside(() => readRows({ events }, bus, { ...call, args: withOwnCallback(call.args) })).rows;
+  } catch {
+    return null;
+  }
+}
+
 function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const { scope, options } = frame;
   const mock = findMock(call.client, call.method);
-  if (options.inbox !== undefined)
+  if (options.inbox !== undefined || options.isOff === true)
     return mock === null || usesDatabase(frame) ? postpone(frame, bus, call, send) : send(call.args);
   if (mock !== null) return callMock(frame, bus, call, send);
   if (lacksSettings(call.client, bus.clientFields)) return sendUnstored(frame, bus, call, send);
   // A test without a database stores nothing, so its client gets the call without the id.
   const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
   try {
-    const { rows, mode, args, result } = readRows(frame, bus, call);
+    const { rows, mode, args, result } = readRows(options, bus, call);
     for (const row of rows) warnOfSharedId(frame, row);
     for (const row of rows) warnOfMissingId(row);
     scope.deferred.push({
@@ -151,14 +181,16 @@ interface ReadRows extends Omit<CapturedCall, 'messages'> {
   readonly mode: SendMode;
 }
 
-function readRows(frame: Frame, bus: Bus, call: ClientCall): ReadRows {
-  const routes = frame.options.events.filter(({ transport }) => transport === bus.transport);
+type SendOptions = Pick<ScopeOptions, 'events' | 'send'>;
+
+function readRows(options: SendOptions, bus: Bus, call: ClientCall): ReadRows {
+  const routes = options.events.filter(({ transport }) => transport === bus.transport);
   const [fallback] = routes;
   if (fallback === undefined)
     throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
   const { messages, args, result } = bus.read(call, newId);
   const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
-  return { rows, args, result, mode: modeOf(frame, rows[0]?.type ?? fallback.type) };
+  return { rows, args, result, mode: modeOf(options, rows[0]?.type ?? fallback.type) };
 }
 
 function settle(bus: Bus, { isBlock }: Call, result: unknown): unknown {
@@ -177,7 +209,7 @@ function callMock(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const args = withOwnCallback(call.args);
   let read: ReadRows;
   try {
-    read = readRows(frame, bus, waits ? call : { ...call, args });
+    read = readRows(frame.options, bus, waits ? call : { ...call, args });
   } catch {
     return sendUnstored(frame, bus, call, send);
   }
@@ -268,9 +300,10 @@ function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly
 /** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
 function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const callback = call.args[call.args.length - 1];
+  const { options } = frame;
   frame.scope.deferred.push({
     rows: [],
-    mode: 'caught',
+    mode: options.isOff === true ? modeOf(options, previewRows(options.events, bus, call)?.[0]?.type ?? '') : 'caught',
     frame,
     run: () => settle(bus, call, send(withOwnCallback(call.args))),
   });
@@ -293,7 +326,7 @@ function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delive
   return named(name) ?? named(destination) ?? allowing[0];
 }
 
-function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMode {
+function modeOf({ send = 'awaited' }: SendOptions, type: string): SendMode {
   return typeof send === 'string' ? send : (send[type] ?? 'awaited');
 }
 

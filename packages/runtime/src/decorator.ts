@@ -1,3 +1,4 @@
+import { findOrigin } from './scope-trace-text.js';
 import { withOutbox } from './scope.js';
 import type { ScopeOptions } from './scope.js';
 
@@ -10,14 +11,17 @@ type AsyncMethod = (...args: never[]) => Promise<unknown>;
 
 /** Runs a method's body in `withOutbox`. Keep it below other decorators, so that their code stays outside the transaction. */
 export function WithOutbox(options: DecoratorOptions) {
+  const site = process.env['OUTBOX_TRACE'] ? findOrigin(WithOutbox).site : '';
   return <Method extends AsyncMethod>(
     target: object,
     key: string | symbol,
     descriptor: TypedPropertyDescriptor<Method>,
   ): void => {
     const method = descriptor.value as AsyncMethod;
+    const owner = typeof target === 'function' ? target : target.constructor;
+    const named = { ...options, origin: { site, caller: `${owner.name}.${String(key)}` } };
     const scoped: AsyncMethod = async function (this: unknown, ...args) {
-      return await withOutbox({ ...options, events: options.events() }, () => method.apply(this, args));
+      return await withOutbox({ ...named, events: options.events() }, () => method.apply(this, args));
     };
     Object.defineProperties(scoped, { name: { value: method.name }, length: { value: method.length } });
     copyMetadata(method, scoped);

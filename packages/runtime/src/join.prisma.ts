@@ -11,6 +11,7 @@ import type { Descriptor, Internals, Request, StartOptions } from './pool/prisma
 import { joinReplicas } from './pool/prisma-replicas.js';
 import { processWide } from './process-wide.js';
 import type { Runner } from './run.js';
+import { currentTrace, traceStatement } from './scope-trace.js';
 
 /** The first client of each database. Nest makes a client for each module that provides its class. */
 const databases = processWide<object[]>('prismaDatabases', []);
@@ -118,6 +119,12 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   request(request: Request): Promise<unknown> {
+    if (currentTrace() === undefined || this.own.has(request.transaction as Descriptor)) return this.route(request);
+    const named = request.modelName === undefined ? {} : { text: `${request.modelName}.${request.action}` };
+    return traceStatement({ ...statementOf(request, this.dialect), ...named }, () => this.route(request));
+  }
+
+  private route(request: Request): Promise<unknown> {
     const { transaction } = request;
     const lease = transaction?.kind === 'itx' ? this.leases.get(transaction.id) : undefined;
     if (lease !== undefined) return this.runIn(lease, request);

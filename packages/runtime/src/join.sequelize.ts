@@ -5,6 +5,8 @@ import type { Raw } from './pool/client.js';
 import { isWriting } from './pool/joined-scope.js';
 import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
 import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
+import { currentTrace, inTrace } from './scope-trace.js';
+import type { Trace } from './scope-trace.js';
 import { afterCommit, openFrame, outside } from './scope.js';
 
 interface Manager {
@@ -22,6 +24,8 @@ interface Transaction {
 }
 
 const ownCheckout = { useMaster: true };
+/** By the options of a real checkout, which its hooks get. */
+const tracedCheckouts = new WeakMap<object, Trace>();
 const dialects = { postgresql: /^postgres$/, mysql: /^(?:mysql|mariadb)$/ };
 
 /** Makes every query of a Sequelize object part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
@@ -49,9 +53,13 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
   const [get, release] = [manager.getConnection.bind(manager), manager.releaseConnection.bind(manager)];
   const destroy = manager.destroyConnection?.bind(manager) ?? release;
   const runHooks = hooks.runHooks.bind(hooks);
-  // The outbox's own checkouts may have no tenant. A hook must not fail them for that, as Sequelize would also leak the connection.
-  hooks.runHooks = (name, ...args) =>
-    args.includes(ownCheckout) ? runHooks(name, ...args).catch(ignore) : runHooks(name, ...args);
+  hooks.runHooks = (name, ...args) => {
+    // The outbox's own checkouts may have no tenant. A hook must not fail them for that, as Sequelize would also leak the connection.
+    if (args.includes(ownCheckout)) return runHooks(name, ...args).catch(ignore);
+    const trace = name === 'afterPoolAcquire' ? tracedCheckouts.get(args[1] as object) : undefined;
+    if (trace === undefined) return runHooks(name, ...args);
+    return inTrace(trace, () => runHooks(name, pool.watch(args[0] as Raw), args[1]));
+  };
   const withHooks = async (standIn: Raw, given: object): Promise<Raw> => {
     const options = openFrame()?.scope.isRecording === true ? ownCheckout : given;
     try {
@@ -68,13 +76,13 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
     hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),
     release: (raw, isBroken): void => void Promise.resolve((isBroken ? destroy : release)(raw)).catch(ignore),
   });
-  manager.getConnection = (options) => {
+  manager.getConnection = (options = {}) => {
     const isForReplica = hasReplicas && options?.type === 'SELECT' && options.useMaster !== true && !isWriting();
     const borrowed = isForReplica ? null : pool.borrow();
-    return (
-      borrowed?.then((standIn) => withHooks(standIn, options ?? {})) ??
-      outside(() => get(options)).then((raw) => pool.watch(raw))
-    );
+    if (borrowed !== null) return borrowed.then((standIn) => withHooks(standIn, options));
+    const trace = currentTrace();
+    if (trace !== undefined) tracedCheckouts.set(options, trace);
+    return outside(() => get(options)).then((raw) => pool.watch(raw));
   };
   manager.releaseConnection = (connection) =>
     releaseStandIn(connection, false) ? Promise.resolve() : release(connection);

@@ -1,9 +1,15 @@
 import { AsyncLocalStorage } from 'async_hooks';
 import { isConflict, repeat } from './conflicts.js';
+import { checkRows, isDropped } from './crash-pass.js';
+import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
 import { processWide } from './process-wide.js';
 import { insertRows } from './rows.js';
 import { reportUnstored } from './scope-reports.js';
+import { isSwitchedOff } from './scope-switch.js';
+import { currentTrace, inTrace, isTraceOn, Trace, tracing } from './scope-trace.js';
+import { findOrigin } from './scope-trace-text.js';
+import type { Origin } from './scope-trace-text.js';
 import { ScopeTransaction } from './scope-transaction.js';
 import { notConfirmed } from './send-notes.js';
 import type { OutboxRow } from './types.js';
@@ -32,6 +38,10 @@ export interface ScopeOptions {
   readonly inbox?: 'recorded' | 'unrecorded';
   /** Set by `withInbox`. */
   readonly record?: 'before' | 'last';
+  /** Set for a level that `OUTBOX_SCOPES` has switched off inside an open scope. It stores no messages. */
+  readonly isOff?: boolean;
+  /** Set by the decorator, whose method is not on the stack. */
+  readonly origin?: Origin;
 }
 
 /** A send or another call that waits for the commit. */
@@ -154,14 +164,15 @@ export function runIn<T>(frame: Frame, work: () => T): T {
 
 /** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
 export function outside<T>(call: () => T): T {
-  return frames.run(undefined as unknown as Frame, call);
+  return frames.run(undefined as unknown as Frame, () => inTrace(undefined, call));
 }
 
 /** Returns a callback that runs in the caller's scope, or in none, whoever calls it. */
 export function bindToScope<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
   const frame = frames.getStore();
+  const trace = currentTrace();
   return function (this: unknown, ...args) {
-    const call = (): void => callback.apply(this, args);
+    const call = (): void => inTrace(trace, () => callback.apply(this, args));
     return frame === undefined ? outside(call) : runIn(frame, call);
   };
 }
@@ -177,8 +188,19 @@ export function openFrame(): Frame | null {
  * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
  */
 export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+  if (options.inbox !== undefined) return open(options, work);
+  const isOff = isSwitchedOff(options.events);
+  const given = isOff ? { ...options, isOff } : options;
+  if (!isTraceOn()) return open(given, work);
+  const trace = new Trace(options.origin ?? findOrigin(withOutbox), options.events, isOff);
+  // Without a scope, a shared library still has to find `capture`, which records its messages.
+  return trace.run(() => open(given, () => trace.attempt(openFrame()?.scope, () => runtimes.run(runtime, work))));
+}
+
+function open<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
+  if (options.isOff === true) return outside(work);
   let scope: Scope;
   const attempt = (): Promise<T> =>
     runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
@@ -290,12 +312,25 @@ export async function storeAll(handle: Parameters<typeof insertRows>[0], deferre
 }
 
 /** Notes on stored rows that their messages are sent, without waiting. */
-type NoteSent = (ids: readonly string[]) => void;
+interface NoteSent {
+  (ids: readonly string[]): void;
+  /** With a joined pool: reaches the database of those rows. */
+  readonly runAlone?: RunAlone;
+}
+
+/** Notes in the trace that rows have committed. Returns the sends that a crash pass drops. */
+async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
+  for (const row of deferred.flatMap(({ rows }) => rows)) tracing.messages.get(row)?.update({ isStored: true });
+  const dropped = deferred.filter(({ rows }) => rows.some(isDropped));
+  for (const { rows, frame } of dropped) await outside(() => checkRows(rows, frame.options.events, runAlone));
+  return dropped;
+}
 
 /** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
 export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
   const { inbox } = scope.options;
   const isStored = noteSent !== null;
+  const dropped = noteSent === null || tracing.folder === '' ? [] : await traceCommit(deferred, noteSent);
   if (!isStored)
     reportUnstored(
       nameOf(scope),
@@ -311,7 +346,7 @@ export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteS
     isStored &&
     inbox !== undefined &&
     (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
-  const due = deferred.filter((each) => !isRelayed(each));
+  const due = deferred.filter((each) => !isRelayed(each) && !dropped.includes(each));
   await runAll(
     due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)),
     noteSent,
@@ -426,7 +461,8 @@ export function waitFor<T>(work: T): T {
 /** Runs a call after the commit, in order with the messages, and not at all after a rollback. Outside a scope it runs at once. */
 export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
   const frame = openFrame();
-  if (frame === null) return call();
-  frame.scope.deferred.push({ rows: [], mode, frame, run: () => call() });
+  const run = (): T => inTrace(undefined, call);
+  if (frame === null) return run();
+  frame.scope.deferred.push({ rows: [], mode, frame, run });
   return undefined;
 }

@@ -59,8 +59,9 @@ export function variantOf(name: string, stack: Stack): string {
       return byDatabase[database ?? 'postgresql'];
     case 'note-rows.ts':
       return `note-${byDatabase[database ?? 'postgresql']}`;
+    case 'read-back.ts':
     case 'stored-events.ts':
-      return database === 'sqlite' ? name : byDatabase[database ?? 'postgresql'].replace('rows', 'stored-events');
+      return database === 'sqlite' ? name : byDatabase[database ?? 'postgresql'].replace('rows', name.slice(0, -3));
     case 'listen.ts':
       return database === 'mongodb' ? 'listen.mongodb.ts' : name;
     case 'database.ts':

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'events';
 import { hasMethod, propertyOf } from '../driver-types.js';
+import { inTrace } from '../scope-trace.js';
 import { bindToScope } from '../scope.js';
 import { activate } from './activate.js';
 import { checkEarlierWrapper } from './checkout.js';
@@ -237,7 +238,7 @@ function joinOne(given: object, database: object): object {
   const waiting = new WeakSet<OnConnection>();
   const getReal = (callback: OnConnection): void => {
     waiting.add(callback);
-    getConnection(callback);
+    inTrace(undefined, () => getConnection(callback));
   };
   const acquire = (): Promise<Raw> =>
     new Promise((resolve, reject) => getReal((error, raw) => (raw === undefined ? reject(error) : resolve(raw))));

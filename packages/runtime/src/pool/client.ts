@@ -1,4 +1,5 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
+import { inTrace } from '../scope-trace.js';
 import { bindToScope, outside } from '../scope.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { ignore, isAnswer, isJoinable, joined } from './pool.js';
@@ -103,7 +104,7 @@ export function joinDriverPool(given: unknown): void {
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
     // The pool calls back in the context of whoever has released a connection.
     const onReal: Callback = (error, raw, release) => callback(error, raw && pool.watch(raw), release);
-    if (borrowed === null) return connect(bindToScope(onReal));
+    if (borrowed === null) return inTrace(undefined, connect.bind(null, bindToScope(onReal)));
     borrowed.then(
       (standIn) => process.nextTick(callback, undefined, standIn, (error?: unknown) => standIn.release?.(error)),
       (error: unknown) => process.nextTick(callback, error, undefined, ignore),

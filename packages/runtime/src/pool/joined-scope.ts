@@ -3,6 +3,7 @@ import { forgetDelivery } from '../rows.js';
 import type { Handle } from '../run.js';
 import { reportEarlyCommit } from '../scope-reports.js';
 import type { EarlyReason } from '../scope-reports.js';
+import { traceEarlyCommit } from '../scope-trace.js';
 import { fail, nameOf, openFrame, outside, sendAll, storeAll } from '../scope.js';
 import type { Deferred, Joined, RecordedDelivery, Scope } from '../scope.js';
 import { noteSent } from '../send-notes.js';
@@ -174,6 +175,7 @@ export class JoinedScope implements Joined, Lender {
   private async commitEarly(reason: EarlyReason, heir: { inherit(): void } | null = null): Promise<void> {
     const { scope, shared } = this;
     if (this.isOver) return;
+    traceEarlyCommit(scope, reason);
     if (shared !== null && shared.open.length > 0) {
       if (shared.hasWrites) throw fail(scope, new Error(cannotCommit));
       return reportEarlyCommit(nameOf(scope), reason);
@@ -309,7 +311,8 @@ async function forget(handle: Handle, deliveries: readonly RecordedDelivery[]): 
 }
 
 function notesIn(pool: Pool): (ids: readonly string[]) => void {
-  return (ids) => noteSent(pool, ids, (work) => runAlone(pool, work));
+  const alone = (work: (handle: Handle) => Promise<void>): Promise<void> => runAlone(pool, work);
+  return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone), { runAlone: alone });
 }
 
 /** Only on MySQL does a note take two statements. */

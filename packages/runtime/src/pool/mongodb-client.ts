@@ -2,6 +2,8 @@ import { AsyncResource } from 'async_hooks';
 import type { Transaction } from '../database.mongodb.js';
 import { hasMethod, propertyOf, withOptions } from '../driver-types.js';
 import { processWide } from '../process-wide.js';
+import { currentTrace, inTrace, noteStatement } from '../scope-trace.js';
+import { maskIds } from '../scope-trace-text.js';
 import { activate } from './activate.js';
 import { currentScope } from './joined-scope.js';
 import type { JoinedScope } from './joined-scope.js';
@@ -121,6 +123,19 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
   requireMember(typeof original === 'function', name);
   Reflect.set(owner, name, function (this: object, ...passed: unknown[]): unknown {
     const args = withBoundCallback(passed, name === 'find' || name === 'aggregate');
+    if (currentTrace() === undefined || poolOf(findClient(this)) === null) return send.call(this, args);
+    const collection = propertyOf(this, 'collectionName');
+    const text = typeof collection === 'string' ? `${maskIds(collection)}.${name}` : name;
+    const onFailure = noteStatement({ kind: reads.test(name) ? 'read' : 'write', text });
+    const result = inTrace(undefined, (): unknown => send.call(this, args));
+    if (!hasMethod(result, 'then')) return result;
+    return Promise.resolve(result).catch((error: unknown) => {
+      onFailure?.();
+      throw error;
+    });
+  });
+
+  function send(this: object, args: unknown[]): unknown {
     const scope = currentScope();
     const pool = scope === null ? null : poolOf(findClient(this));
     if (scope === null || pool === null) return original.apply(this, args);
@@ -129,7 +144,7 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
       const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
       return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
     });
-  });
+  }
 }
 
 /** The driver calls back in the async context of its socket, which may be the scope of another request. */

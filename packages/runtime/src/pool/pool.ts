@@ -41,6 +41,8 @@ export interface Statement {
    */
   readonly kind:
     'read' | 'write' | 'begin' | 'level' | 'commit' | 'rollBack' | 'savepoint' | 'rollBackTo' | 'apart' | 'cancel';
+  /** Only in a trace: the statement without its values. */
+  readonly text?: string;
   /** Of a savepoint. */
   readonly name?: string;
   /** For `begin` and `level`: the modes in lower case, such as 'isolation level serializable'. */

@@ -1,6 +1,7 @@
 import { readFile } from 'fs';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { processWide } from '../process-wide.js';
+import { currentTrace, noteStatement } from '../scope-trace.js';
 import { currentScope } from './joined-scope.js';
 import { ignore, isAnswer, requireMember } from './pool.js';
 import type { Statement } from './pool.js';
@@ -120,10 +121,11 @@ export function joinPostgresJs(sql: Sql): Sql {
   const pool = new SqlPool(client, { acquire: reserve, release });
   const handler: Handler = (query) => {
     const scope = currentScope();
-    if (scope === null) return direct(query);
+    if (scope === null) return direct(traced(query));
     const borrowed = isStream(query) ? null : pool.borrow();
     const fail = (error: unknown): void => query.reject(error);
-    if (borrowed === null) return void scope.meet(statementOf(query), pool, null).then(() => direct(query), fail);
+    if (borrowed === null)
+      return void scope.meet(statementOf(query), pool, null).then(() => direct(traced(query)), fail);
     borrowed.then((standIn) => {
       handlerOf(standIn)(query);
       standIn.release();
@@ -157,6 +159,13 @@ export function joinPostgresJs(sql: Sql): Sql {
   const proxy = intercept(sql, handler, {});
   joined.set(sql, proxy).set(proxy, proxy);
   return proxy;
+}
+
+/** Records a query that goes straight to the pool. */
+function traced(query: Query): Query {
+  const onFailure = currentTrace() === undefined ? null : noteStatement(statementOf(query));
+  if (onFailure !== null) query.catch(onFailure);
+  return query;
 }
 
 function handlerOf(sql: Sql): Handler {

@@ -1,6 +1,7 @@
 import { isConflict, repeat } from '../conflicts.js';
 import { propertyOf } from '../driver-types.js';
 import type { Handle } from '../run.js';
+import { traceTransaction } from '../scope-trace.js';
 import { fail, outside } from '../scope.js';
 import type { Deferred, Scope } from '../scope.js';
 import { ignore } from './pool.js';
@@ -86,12 +87,14 @@ export class SharedConnection<Real extends Connection> {
       throw error;
     });
     this.hasBegun = true;
+    traceTransaction(this.scope, true);
   }
 
   async commit(last?: (handle: Handle) => Promise<void>): Promise<void> {
     const connection = await this.connect();
     await last?.(this.session.handleOf(connection));
     await connection.commit();
+    traceTransaction(this.scope, false);
     this.hasBegun = this.hasWrites = false;
   }
 
@@ -103,6 +106,7 @@ export class SharedConnection<Real extends Connection> {
     if (this.hasBegun) await (await this.connect()).rollBack().catch(() => (this.isBroken = true));
     this.hasBegun = this.hasWrites = false;
     this.open.length = 0;
+    traceTransaction(this.scope, false);
   }
 
   get lastMessage(): Deferred | undefined {

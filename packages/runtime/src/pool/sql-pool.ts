@@ -1,4 +1,5 @@
 import type { Runner } from '../run.js';
+import { currentTrace, inTrace, traceStatement } from '../scope-trace.js';
 import { bindToScope, openFrame } from '../scope.js';
 import { activate } from './activate.js';
 import { currentScope } from './joined-scope.js';
@@ -79,11 +80,14 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     const { lease, shared } = borrowed;
     let isOfListener = true;
     const route: Route<Raw> = (statement, send) =>
-      lease.run(isOfListener ? { ...statement, isOfListener } : statement, ({ raw }) => send(raw));
+      traceStatement(statement, () =>
+        lease.run(isOfListener ? { ...statement, isOfListener } : statement, ({ raw }) => send(raw)),
+      );
     const toStandIn = ({ raw }: SqlConnection<Raw>): Raw => {
       standIn = this.client.standIn(raw, route, lease);
       leases.set(standIn, lease);
-      this.source.emit?.('acquire', standIn);
+      // A pool calls these listeners in any context, so a trace cannot compare their statements.
+      inTrace(undefined, () => standIn && this.source.emit?.('acquire', standIn));
       isOfListener = false;
       return standIn;
     };
@@ -130,7 +134,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
           throw new Error('The database has rolled the scope back after an error.');
       },
       rollBack: () => send('ROLLBACK'),
-      release: listenForErrors(raw, (isBroken) => this.source.release(raw, isBroken)),
+      release: listenForErrors(raw, (isBroken) => inTrace(undefined, () => this.source.release(raw, isBroken))),
       sql: {
         control: sendEach,
         select: async <Row>(statement: string, values: readonly unknown[]) =>
@@ -187,7 +191,7 @@ export class Watch<Raw> {
 
   /** Returns true if no scope is concerned, so that the statement goes straight to the driver. */
   passes(text: string): boolean {
-    if (this.outer !== null || this.running > 0 || openFrame() !== null) return false;
+    if (this.outer !== null || this.running > 0 || openFrame() !== null || currentTrace() !== undefined) return false;
     if (mayBeControl.test(text)) this.note(classify(text, undefined, this.pool.dialect));
     return true;
   }
@@ -195,7 +199,7 @@ export class Watch<Raw> {
   /** Returns the route for the other statements. `raw` must not lead back to this watch. */
   routeTo(raw: Raw): Route<Raw> {
     return (statement, send) => {
-      const result = this.last.then(() => this.run(statement, () => send(raw)));
+      const result = traceStatement(statement, () => this.last.then(() => this.run(statement, () => send(raw))));
       const done = (): number => (this.running -= 1);
       this.running += 1;
       this.last = result.then(done, done);

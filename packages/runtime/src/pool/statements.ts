@@ -1,3 +1,5 @@
+import { currentTrace } from '../scope-trace.js';
+import { maskIds } from '../scope-trace-text.js';
 import type { Statement } from './pool.js';
 import { findMysqlSettings, findPostgresSettings } from './settings.js';
 
@@ -29,6 +31,29 @@ const harmless = new RegExp(
 
 /** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
 export function classify(text: string, values: unknown, dialect: Dialect): Statement {
+  const statement = classifyAll(text, values, dialect);
+  const isTraced = currentTrace() !== undefined && /^(?:read|write|apart)$/.test(statement.kind);
+  return isTraced && !/^\s*release\b/i.test(text) ? { ...statement, text: withoutValues(text, dialect) } : statement;
+}
+
+/** Replaces literals and parameters with `?`, and a list of them with one. Drops comments. */
+export function withoutValues(text: string, dialect: Dialect): string {
+  const nameQuote = dialect === 'mysql' ? '`' : '"';
+  const withoutStrings = text
+    .replace(quoted[dialect], (found) => (found.startsWith(nameQuote) ? found : /^[-/#]/.test(found) ? ' ' : '?'))
+    // What follows a quote that is never closed may be data, too.
+    .replace(/'[^]*/, '?')
+    .replace(/\s+/g, ' ');
+  return maskIds(withoutStrings.replace(/"[^"]*"|`[^`]*`/g, maskIds).replace(plainValue, '?'))
+    .replace(/((?:^|;) ?(?:set (?:local |session )?(?:role|authorization|[\w.@"]+ ?(?:=|to\b))|use\b))[^;]*/gi, '$1 ?')
+    .replace(/\?(?: ?, ?\?)+/g, '?')
+    .replace(/(\([^()]*\))(?: ?, ?\1)+/g, '$1')
+    .trim();
+}
+
+const plainValue = /[-$]?\b\d[\w.]*|\b(?:true|false|null|default)\b/gi;
+
+function classifyAll(text: string, values: unknown, dialect: Dialect): Statement {
   const statements = text
     .replace(quoted[dialect], (found) => blank(found, dialect))
     .toLowerCase()

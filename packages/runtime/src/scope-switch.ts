@@ -1,0 +1,33 @@
+import { processWide } from './process-wide.js';
+import { addToCounter } from './scope-metrics.js';
+
+/** `types` is null if all scopes are off. */
+const setting = processWide<{ text: string; types: readonly string[] | null }>('scopeSwitch', { text: '', types: [] });
+
+/** Reads `OUTBOX_SCOPES`, and logs a new value. A service may load its `.env` file after this module, so each scope calls it. */
+function readSetting(): void {
+  const text = process.env['OUTBOX_SCOPES'] ?? setting.text;
+  if (text === setting.text) return;
+  const [, word = '', list] = /^\s*(\w*)\s*(?::(.*[^\s,].*))?\s*$/.exec(text) ?? ['', 'invalid'];
+  const isOff = word.toLowerCase() === 'off';
+  setting.text = text;
+  setting.types = isOff ? (list?.split(',').map((type) => type.trim()) ?? null) : [];
+  if (isOff)
+    console.warn(
+      `outbox: OUTBOX_SCOPES has switched off ${list === undefined ? 'all scopes' : `the scopes of ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
+    );
+  else if (!/^\s*(?:on)?\s*$/i.test(text))
+    console.error(`outbox: OUTBOX_SCOPES is '${text}', so scopes stay on. Use 'on', 'off' or 'off:<type>,<type>'.`);
+}
+
+readSetting();
+
+/** Returns true, and counts the call, if `OUTBOX_SCOPES` switches off a scope with these events. */
+export function isSwitchedOff(events: readonly { readonly type: string }[]): boolean {
+  readSetting();
+  const { types } = setting;
+  if (types !== null && !types.some((name) => events.some(({ type }) => type === name))) return false;
+  const help = 'Calls that ran without their scope because of OUTBOX_SCOPES.';
+  addToCounter('outbox_scopes_off_total', help, { scope: events[0]?.type ?? 'unnamed' }, 1);
+  return true;
+}
