@@ -28,8 +28,9 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   check: [...reading, 'plan'],
   plan: [...reading, 'editing', 'rewrite', 'generate', 'check/schema'],
   report: [],
+  prove: ['plan', 'report'],
   wizard: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report'],
-  cli: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report', 'wizard'],
+  cli: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'prove', 'report', 'wizard'],
   'index.ts': [...reading, 'check/schema'],
   '../codemods': ['rewrite'],
 };

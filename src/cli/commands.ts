@@ -9,6 +9,7 @@ import type {
   MigrationOptions,
   OpsOptions,
   PlanOptions,
+  ProveOptions,
   RelayOptions,
   RewriteOptions,
   ScanOptions,
@@ -25,6 +26,7 @@ export interface Commands {
   plan(options: PlanOptions): Promise<ExitCode>;
   migration(options: MigrationOptions): Promise<ExitCode>;
   rewrite(options: RewriteOptions): Promise<ExitCode>;
+  prove(options: ProveOptions): Promise<ExitCode>;
   inbox(options: InboxOptions): Promise<ExitCode>;
   relay(options: RelayOptions): Promise<ExitCode>;
   update(options: UpdateOptions): Promise<ExitCode>;
@@ -46,6 +48,7 @@ export const commands: Commands = {
     ),
   migration: async (options) => (await import('./migration/index.js')).runMigration(withGitFlags(options)),
   rewrite: async (options) => (await import('./rewrite/index.js')).runRewrite(options),
+  prove: async (options) => (await import('./prove/index.js')).runProve(options),
   inbox: async (options) => (await import('./inbox/index.js')).runInbox(options),
   relay: async (options) =>
     (await import('./relay/index.js')).runRelay(

@@ -24,6 +24,7 @@ Change (a dry run that prints a patch, until you add --write, --commit, --branch
   update                        newer templates into generated code, with your edits kept
 
 Guard and operate
+  prove [handlers] -- <command> run your tests without and with the outbox, and compare
   check                         for CI: no new dual write, no step back, tables and indexes as they must be
   ci                            write the GitHub workflow or GitLab job that runs the check
   ops lag|failed|show|retry|purge|cut-over|parity   inspect and maintain the tables
@@ -31,7 +32,7 @@ Guard and operate
 Flags of every command
   --cwd <dir>                   directory of the project (default: the current one)
   --config <file>               configuration file (default: outboxify.json)
-  --format <format>             pretty, json; scan and check also sarif, github, gitlab; scan markdown, html
+  --format <format>             pretty, json; scan, check and prove also sarif, github, gitlab; scan markdown, html
   --quiet                       results and errors only
   --no-color                    no colour
   --no-cache                    parse every file anew
@@ -100,6 +101,16 @@ const texts: Readonly<Record<string, CommandText>> = {
       'rewrite OrderService.place --to outbox-only --commit',
       'rewrite OrderService.place --undo --write',
       'rewrite --all --max 5 --pr',
+    ],
+  },
+  prove: {
+    usage: 'prove [handlers...] [flags] -- <command>',
+    about:
+      'Runs your tests, or a script that makes requests, with scopes off and on, and compares what each rewritten handler did.\nA third run drops the sends after each commit, as a crash would. The command uses its own database and broker.',
+    examples: [
+      'prove -- npm run test:e2e',
+      'prove OrderService.place --reset "npm run db:reset" -- node requests.js',
+      'prove -- vendor/bin/phpunit',
     ],
   },
   inbox: {

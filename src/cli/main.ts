@@ -36,8 +36,9 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     }).parseAsync([...argv]);
     return code;
   } catch (error) {
-    const out = createUi({ color: argv.includes('--no-color') ? false : undefined });
-    return reportError(error, { out, asJson: wantsJson(argv) });
+    const flags = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
+    const out = createUi({ color: flags.includes('--no-color') ? false : undefined });
+    return reportError(error, { out, asJson: wantsJson(flags) });
   } finally {
     // A command that ends without output would leave its progress line behind.
     createUi().progress(null);

@@ -36,6 +36,15 @@ export interface ScanOptions extends CommonOptions {
   readonly output?: string;
 }
 
+export interface ProveOptions extends CommonOptions {
+  /** All rewritten handlers if it is empty. */
+  readonly handlers: readonly string[];
+  /** A program and its arguments, or one line for the shell. */
+  readonly command: readonly string[];
+  /** A line for the shell that runs between the passes. */
+  readonly reset?: string;
+}
+
 export interface ExplainOptions extends CommonOptions {
   /** Id of a finding, name of a handler, or id of a rule or reason. */
   readonly subject: string;

@@ -13,6 +13,7 @@ import { commandHelp, programHelp } from './help.js';
 import { opsActions } from './options.js';
 
 const dataFormats: readonly Format[] = ['pretty', 'json'];
+const problemFormats: readonly Format[] = [...dataFormats, 'sarif', 'github', 'gitlab'];
 const commandsWithGates: readonly string[] = ['plan', 'status', 'rewrite', 'relay', 'ops'];
 
 /** The command line: declares commands and flags, and calls one function for each. `done` gets the exit code. */
@@ -87,7 +88,7 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     .option('--connect <url>', 'address of Kafka Connect, for --record with a connector on MySQL or MariaDB')
     .option('--record', 'keep what the database says as evidence')
     .action(run(commands.status));
-  common(program.command('check'), ['pretty', 'json', 'sarif', 'github', 'gitlab'])
+  common(program.command('check'), problemFormats)
     .option(
       '--db [url]',
       "check the tables as well; without a connection string, those that the project's own settings name",
@@ -98,6 +99,13 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     .option('--probe', 'try the statements of relay and inbox on a scratch database; it is left as it was')
     .option('--scratch', 'probe although the tables have rows')
     .action(run(commands.check));
+  common(program.command('prove').argument('[words...]', "handlers, then '--' and the command"), problemFormats)
+    .option('--reset <command>', 'shell command that restores the data between the passes')
+    .action((words: readonly string[], options) => {
+      // A subcommand's arguments no longer show where the '--' stood.
+      const command = program.args.includes('--') ? program.args.slice(program.args.indexOf('--') + 1) : [];
+      return run(commands.prove)({ ...options, handlers: words.slice(0, words.length - command.length), command });
+    });
 }
 
 function addWriting(program: Command, commands: Commands, run: Run): void {

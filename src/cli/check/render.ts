@@ -4,6 +4,7 @@ import type { Problem } from '../../core/problem.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
+import { proofRules } from '../../prove/rules.js';
 import type { Annotation } from '../../report/annotation.js';
 import type { Format } from '../../report/format.js';
 import { renderGithub } from '../../report/github.js';
@@ -21,6 +22,8 @@ export interface CheckResult {
   readonly checked: readonly string[];
   /** Code that the check says nothing about, such as `12 PHP files`. */
   readonly notRead?: readonly string[];
+  /** Further fields of the JSON. */
+  readonly extra?: object;
 }
 
 /** The result of a check in the format that was asked for. */
@@ -38,6 +41,7 @@ export function renderProblems(
           problems: result.problems.map(toJson),
           checked: result.checked,
           ...(result.notRead?.length ? { notRead: result.notRead } : {}),
+          ...result.extra,
         },
         null,
         2,
@@ -74,7 +78,7 @@ function toAnnotation(problem: CheckResult['problems'][number]): Annotation {
 }
 
 function rulesOf(checked: readonly string[]): readonly RuleText[] {
-  const code = codeRules.map(({ id, title, problem, solution }): RuleText => ({
+  const code = [...codeRules, ...proofRules].map(({ id, title, problem, solution }): RuleText => ({
     id,
     title,
     problem,

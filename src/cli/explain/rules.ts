@@ -1,6 +1,7 @@
 import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { gateReasons } from '../../plan/reasons.js';
+import { proofRules } from '../../prove/rules.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
 import { questionKinds, type QuestionKind } from '../../rewrite/engine/questions/kinds.js';
 import { refusalReasons } from '../../rewrite/engine/reasons.js';
@@ -18,6 +19,7 @@ export interface ExplainedRule {
     | 'refusal of a rewrite'
     | 'gate that is not met'
     | 'rule of check'
+    | 'result of prove'
     | 'question of a rewrite';
   readonly text: string;
   readonly pain: string | null;
@@ -70,9 +72,9 @@ function allRules(): readonly ExplainedRule[] {
     ...plain('refusal of a rewrite', refusalReasons),
     ...plain('gate that is not met', gateReasons),
     ...plain('rule of check', mongodbRules),
-    ...codeRules.map(({ id, title, problem, solution }): ExplainedRule => ({
+    ...[...codeRules, ...proofRules].map(({ id, title, problem, solution }, index): ExplainedRule => ({
       id,
-      group: 'rule of check',
+      group: index < codeRules.length ? 'rule of check' : 'result of prove',
       text: `${title}.`,
       pain: problem,
       cure: solution.replaceAll('`', "'"),

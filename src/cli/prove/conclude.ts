@@ -1,0 +1,111 @@
+import type { Problem } from '../../core/problem.js';
+import type { HandlerProof } from '../../core/proof.js';
+import { findSideEffects, judge, notProved, observe, type Surroundings } from '../../prove/judge.js';
+import type { Pass, PassKind } from '../../prove/passes.js';
+import type { TraceRecord } from '../../prove/record.js';
+import { getProofRule, type ProofRuleId } from '../../prove/rules.js';
+import type { Subject } from './subjects.js';
+
+export interface HandlerResult {
+  readonly label: string;
+  readonly proof: HandlerProof;
+  /** Further differences and side effects. */
+  readonly remarks: readonly string[];
+  readonly problems: readonly Problem[];
+}
+
+export interface Evidence extends Surroundings {
+  readonly passes: readonly Pass[];
+  readonly subjectOf: (record: TraceRecord) => Subject;
+  /** A handler that the user has named has to be proved. */
+  readonly isNamed: boolean;
+}
+
+/** What it means if the command fails in a pass. The first that applies counts. In a crash pass, tests are expected to fail. */
+const failures: readonly { readonly kind: PassKind; readonly rule: ProofRuleId; readonly text: string }[] = [
+  { kind: 'off', rule: 'command-unreliable', text: 'fails already with scopes off' },
+  {
+    kind: 'off-again',
+    rule: 'command-unreliable',
+    text: 'differs from itself: with scopes off it passed, then failed',
+  },
+  { kind: 'on', rule: 'behaviour-differs', text: 'passes with scopes off and fails with them on' },
+];
+
+export function findFailure(
+  passes: readonly Pass[],
+): ((typeof failures)[number] & { readonly pass: Pass }) | undefined {
+  return failures.flatMap((failure) =>
+    passes
+      .filter(({ kind, exitCode }) => kind === failure.kind && exitCode !== 0)
+      .map((pass) => ({ ...failure, pass })),
+  )[0];
+}
+
+export function concludeHandler(subject: Subject, evidence: Evidence): HandlerResult {
+  const { passes, subjectOf, isNamed } = evidence;
+  const callsIn = (wanted: PassKind): readonly TraceRecord[] =>
+    passes.flatMap(({ kind, records }) =>
+      kind === wanted ? records.filter((each) => subjectOf(each) === subject) : [],
+    );
+  const [off, on] = [callsIn('off'), callsIn('on')];
+  const offAgain = passes.some(({ kind }) => kind === 'off-again') ? callsIn('off-again') : null;
+  const failure = findFailure(passes);
+  let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, evidence);
+  if (off.length === 0 && subject.isExplicit) judgement = notProved('the explicit form has no scope to switch off');
+  // A handler that the failing command never got to is not the cause.
+  else if (
+    failure !== undefined &&
+    (failure.kind !== 'on' || (off.length > 0 && (judgement.verdict !== 'differs' || on.length === 0)))
+  )
+    judgement = notProved(`the command ${failure.text}`);
+  const { verdict, rule, summary, details } = judgement;
+  const { name, file, line, label } = subject;
+  const effects = findSideEffects(on, evidence);
+  const main = rule === null ? [] : [toProblem(rule, [`${label}: ${summary}`, ...details].join('\n'), subject)];
+  return {
+    label,
+    proof: { name, file, line, verdict, summary, observed: observe(on) },
+    remarks: [...effects, ...details],
+    problems: [
+      ...main.map((problem): Problem => (isNamed ? { ...problem, severity: 'error' } : problem)),
+      ...effects.map((effect) => toProblem('scope-side-effect', `${label}: ${effect}`, subject)),
+    ],
+  };
+}
+
+/** Returns what is wrong with the run as a whole. */
+export function findCommandProblems(passes: readonly Pass[], results: readonly HandlerResult[]): readonly Problem[] {
+  const failure = findFailure(passes);
+  if (failure !== undefined) return [toProblem(failure.rule, `The command ${failure.text} (${failure.pass.ending}).`)];
+  if (
+    results.some(
+      ({ proof, problems }) => proof.verdict === 'proved' || (proof.observed.calls > 0 && problems.some(isError)),
+    )
+  )
+    return [];
+  const problem: Problem = { ...toProblem('not-proved', 'No handler is proved.'), severity: 'error' };
+  if (passes.some(({ records }) => records.length > 0)) return [problem];
+  const fix =
+    'The command has to build and start the rewritten code, and pass OUTBOX_SCOPES and OUTBOX_TRACE on to it. A server that is running already does not get them.';
+  return [{ ...problem, message: 'The command reached none of these handlers.', fix }];
+}
+
+export function isError({ severity }: Problem): boolean {
+  return severity === 'error';
+}
+
+function toProblem(id: ProofRuleId, message: string, subject?: Subject): Problem {
+  const { severity, solution } = getProofRule(id);
+  const { label = 'command', file = '', line = 0 } = subject ?? {};
+  return {
+    rule: id,
+    severity,
+    subject: 'code',
+    object: label,
+    file,
+    line,
+    message,
+    fix: solution.replaceAll('`', "'"),
+  };
+}

@@ -1,0 +1,111 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { UsageError } from '../../core/errors.js';
+import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import { runtimeOutdated } from '../../plan/code-rules.js';
+import { withoutOwnStatements } from '../../prove/compare.js';
+import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
+import { proofRules } from '../../prove/rules.js';
+import { createLocator } from '../../prove/sites.js';
+import { count } from '../../report/figures.js';
+import { renderProblems } from '../check/render.js';
+import { findRuntimeProblems } from '../check/runtime.js';
+import { openContext, type CommandContext } from '../context.js';
+import { readProject } from '../facts.js';
+import type { ProveOptions } from '../options.js';
+import { concludeHandler, findCommandProblems, findFailure, isError, type Evidence } from './conclude.js';
+import { renderProof } from './render.js';
+import { saveProofs } from './save.js';
+import { chooseSubjects, createMatcher, findSubjects } from './subjects.js';
+
+const passNames: Readonly<Record<PassKind, string>> = {
+  off: 'Scopes off',
+  on: 'Scopes on',
+  'off-again': 'Scopes off again, to see whether the command differs from itself',
+  crash: 'Sends dropped after each commit (tests may fail here)',
+};
+
+/** `outboxify prove`: runs the user's command with and without scopes, and compares what each handler did. */
+export async function runProve(options: ProveOptions): Promise<ExitCode> {
+  const { command, reset, format = 'pretty' } = options;
+  if ((command[0] ?? '').trim() === '')
+    throw new UsageError("'prove' needs the command that runs your tests, after '--'.", {
+      code: 'no-command',
+      hint: `For example: ${invocation} prove -- npm test`,
+    });
+  const context = await openContext(options);
+  const { cwd, workspace, config, out } = context;
+  const project = await readProject(context);
+  const all = findSubjects(workspace, project);
+  const chosen = chooseSubjects(all, options.handlers);
+  const isNamed = options.handlers.length > 0;
+  const locate = createLocator(cwd);
+  const subjectOf = createMatcher(workspace, all, locate);
+  const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-prove-'));
+  const passes = await runAnnounced(context, {
+    command,
+    reset,
+    cwd,
+    folder,
+    select: (records) =>
+      records
+        .filter((record) => !isNamed || chosen.includes(subjectOf(record)))
+        .map((record) => withoutOwnStatements(record, [config.tables.outbox, config.tables.inbox])),
+  });
+  const missingRoutes = project.facts.services.flatMap((service) => service.missingRoutes);
+  const evidence: Evidence = {
+    passes,
+    subjectOf,
+    isNamed,
+    cite: (site) => (site === '' ? '' : ` (${locate(site).file}:${locate(site).line})`),
+    unrouted: missingRoutes.flatMap(({ type }) => type ?? []),
+  };
+  const reached = passes.flatMap(({ records }) => records.map(subjectOf));
+  const results = [...new Set([...chosen, ...reached])].map((subject) => concludeHandler(subject, evidence));
+  // A run time of an earlier release writes no trace.
+  const outdated =
+    reached.length > 0 ? [] : findRuntimeProblems(context).filter(({ rule }) => rule === runtimeOutdated.id);
+  const general = [...outdated, ...findCommandProblems(passes, results)];
+  const problems = [...general, ...results.flatMap((result) => result.problems)];
+  const proofs = results.map(({ proof }) => proof);
+  const extra = { handlers: proofs, passes: passes.map((pass) => ({ kind: pass.kind, exitCode: pass.exitCode })) };
+  const checked = [...proofRules.map(({ id }) => id), ...new Set(outdated.map(({ rule }) => rule))];
+  out.print(
+    format === 'pretty'
+      ? renderProof(results, general, out.style)
+      : renderProblems({ problems, checked, extra }, { format, style: out.style }).trimEnd(),
+  );
+  await saveProofs(context, project.facts.handlers, proofs, command);
+  if (problems.some(isError)) {
+    out.note(`The output and the trace of each pass are in '${folder}'.`);
+    return exitCode.findings;
+  }
+  rmSync(folder, { recursive: true, force: true });
+  return exitCode.ok;
+}
+
+async function runAnnounced(
+  { out }: CommandContext,
+  trial: Omit<Trial, 'onProgress' | 'onPass'>,
+): Promise<readonly Pass[]> {
+  const line = trial.command.length === 1 ? trial.command.join('') : trial.command.map(shellWord).join(' ');
+  out.note(
+    `Running three times or more: ${line}${trial.reset === undefined ? '' : `\nBetween the runs: ${trial.reset}`}`,
+  );
+  out.note(
+    'It uses whatever database and broker it is configured for, and the last run drops messages. Use test servers only.\n',
+  );
+  const passes = await runPasses({
+    ...trial,
+    onProgress: (kind, elapsedMs) => out.progress(`${passNames[kind]}: ${Math.round(elapsedMs / 1_000)} s`),
+    onPass: ({ kind, records, ending }) => out.note(`${passNames[kind]}: ${count(records.length, 'call')}, ${ending}`),
+  });
+  const failed = findFailure(passes)?.pass;
+  const output = failed === undefined ? '' : stripVTControlCharacters(readFileSync(failed.logFile, 'utf8')).trimEnd();
+  if (output !== '') out.note(['\nThe failing run ended with:', ...output.split(/\r?\n/).slice(-20)].join('\n  '));
+  out.note('');
+  return passes;
+}

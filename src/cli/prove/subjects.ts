@@ -1,0 +1,98 @@
+import { UsageError } from '../../core/errors.js';
+import { invocation } from '../../core/invocation.js';
+import { getOrMake } from '../../core/memo.js';
+import { nearestNames } from '../../core/nearest.js';
+import { matchRecord, type Target } from '../../prove/match.js';
+import type { TraceRecord } from '../../prove/record.js';
+import type { Locate } from '../../prove/sites.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import type { ReadProject } from '../facts.js';
+
+/** A handler that gets a line of the result. */
+export interface Subject extends Target {
+  readonly label: string;
+  readonly findingIds: readonly string[];
+  /** It stores its event without a scope, so there is nothing to switch off. */
+  readonly isExplicit: boolean;
+}
+
+/** Returns the handlers that store an event. */
+export function findSubjects(workspace: Workspace, { analysis: { result }, facts }: ReadProject): readonly Subject[] {
+  const functions = [...result.findings, ...result.safe].flatMap(({ handler }) => handler ?? []);
+  return facts.handlers
+    .filter((handler) => [handler, ...handler.findings].some(({ stage }) => stage !== 'legacy'))
+    .map(({ file, line, name, label, events, findings }) => {
+      const text = workspace.read(file) ?? '';
+      const { start = 0, end = 0 } = functions.find((each) => each.file === file && each.line === line)?.span ?? {};
+      const lastLine = text.slice(0, end).split('\n').length;
+      const stored = (result.stored ?? []).filter(
+        (each) => each.file === file && line <= each.line && each.line <= lastLine,
+      );
+      return {
+        file,
+        line,
+        lastLine,
+        name,
+        label,
+        events: [...events, ...stored.flatMap(({ type }) => type ?? [])],
+        findingIds: findings.map(({ id }) => id),
+        isExplicit: /\bstore(?:All)?\(/.test(text.slice(start, end)) && !/withOutbox/i.test(text),
+      };
+    });
+}
+
+/** Returns the handlers that the user has named, or all. */
+export function chooseSubjects(all: readonly Subject[], names: readonly string[]): readonly Subject[] {
+  if (all.length === 0)
+    throw new UsageError('No handler is rewritten here, so there is nothing to prove.', {
+      code: 'nothing-to-prove',
+      hint: `Run '${invocation} rewrite <handler> --to dual-publish --write' first, or check out the branch of a rewrite.`,
+    });
+  return names.length === 0 ? all : [...new Set(names.flatMap((name) => findNamed(all, name)))];
+}
+
+function findNamed(all: readonly Subject[], given: string): readonly Subject[] {
+  const [, inFile, atLine] = /^(?:\.\/)?(.+):(\d+)$/.exec(given) ?? [];
+  const tests: readonly ((subject: Subject) => boolean)[] = [
+    ({ file, name }) => given === name || given === `${file}#${name}`,
+    ({ findingIds }) => given.length >= 4 && findingIds.some((id) => id.startsWith(given)),
+    ({ file, line, lastLine }) => file === inFile && line <= Number(atLine) && Number(atLine) <= lastLine,
+    ({ name }) => name.split('.').at(-1) === given,
+  ];
+  const test = tests.find((each) => all.some(each));
+  if (test !== undefined) return all.filter(test);
+  const [near] = nearestNames(
+    given,
+    all.map(({ name }) => name),
+  );
+  throw new UsageError(`No rewritten handler is called '${given}'.`, {
+    code: 'unknown-handler',
+    hint: `${near === undefined ? '' : `Did you mean '${near}'? `}'${invocation} status' lists the handlers with their stages.`,
+  });
+}
+
+/** Returns what finds the handler of a record. A scope that matches none becomes a subject of its own, so it is still compared. */
+export function createMatcher(
+  workspace: Workspace,
+  all: readonly Subject[],
+  locate: Locate,
+): (record: TraceRecord) => Subject {
+  const known = new Map<string, Subject>();
+  const sources = new Set(workspace.files());
+  return (record) =>
+    getOrMake(known, `${record.site} ${record.caller}`, () => {
+      const place = locate(record.site);
+      const name = `the scope at ${place.file}:${place.line}`;
+      const other = {
+        ...place,
+        name,
+        label: name,
+        lastLine: place.line,
+        events: record.events,
+        findingIds: [],
+        isExplicit: false,
+      };
+      const isSource = sources.has(place.file) && !/(?:^|\/)(?:dist|build|out)\//.test(place.file);
+      return matchRecord(all, record, place, isSource) ?? getOrMake(known, name, () => other);
+    });
+}

@@ -1,0 +1,67 @@
+import { getOrMake } from '../core/memo.js';
+import type { TraceRecord, TracedMessage } from './record.js';
+
+/** Something that a handler did more often in one pass than in the other. */
+export interface Difference {
+  /** The start of a sentence, such as `'SET ROLE ?' ran`. */
+  readonly what: string;
+  readonly counts: readonly [number, number];
+  readonly site: string;
+}
+
+interface Tally {
+  all: number;
+  /** Without work that outlasts its scope, which the end of the process can cut off. */
+  inTime: number;
+  site: string;
+  readonly rank: number;
+}
+
+/** Compares totals over all calls of one handler, so the order of calls and of parallel work does not count. The likeliest cause comes first. */
+export function compareCalls(first: readonly TraceRecord[], second: readonly TraceRecord[]): readonly Difference[] {
+  const [ones, others] = [tally(first), tally(second)];
+  return [...new Map([...ones, ...others])]
+    .sort(([, a], [, b]) => a.rank - b.rank)
+    .flatMap(([what]): Difference[] => {
+      const { all: one = 0, inTime: oneInTime = 0, site = '' } = ones.get(what) ?? {};
+      const { all: other = 0, inTime: otherInTime = 0, site: otherSite = '' } = others.get(what) ?? {};
+      return oneInTime > other || otherInTime > one ? [{ what, counts: [one, other], site: site || otherSite }] : [];
+    });
+}
+
+function tally(records: readonly TraceRecord[]): ReadonlyMap<string, Tally> {
+  const tallies = new Map<string, Tally>();
+  const add = (rank: number, what: string, step: { readonly isLate?: boolean; readonly site?: string } = {}): void => {
+    const found = getOrMake(tallies, what, () => ({ all: 0, inTime: 0, site: '', rank }));
+    found.all += 1;
+    found.inTime += step.isLate === true ? 0 : 1;
+    found.site ||= step.site ?? '';
+  };
+  for (const { outcome, error, statements, messages, outsideCalls } of records) {
+    if (outcome === 'threw') add(0, `it threw ${error ?? 'an error'}`);
+    add(2, 'it was called');
+    for (const statement of statements) {
+      if (statement.hasFailed === true) add(1, `'${statement.text}' failed`, statement);
+      add(3, `'${statement.text}' ran`, statement);
+    }
+    for (const message of messages) add(4, `${nameOf(message)} was published`, message);
+    for (const call of outsideCalls ?? []) add(5, `'${call.text}' left the process`, call);
+  }
+  return tallies;
+}
+
+function nameOf({ type, destination, shape }: TracedMessage): string {
+  return [`'${type}'`, destination === '' || destination === type ? '' : `to '${destination}'`, shape]
+    .filter((part) => part !== '')
+    .join(' ');
+}
+
+/** Drops the statements on the outbox and the inbox, which differ by design. */
+export function withoutOwnStatements(record: TraceRecord, tables: readonly string[]): TraceRecord {
+  const isOwn = (text: string): boolean => {
+    const [, table, collection] =
+      /^(?:insert(?: ignore)? into|update|delete from) ([^\s(]+)|^(\S+)\.\w+$/i.exec(text) ?? [];
+    return tables.includes(collection ?? table?.replace(/^.*\.|["`]/g, '') ?? '');
+  };
+  return { ...record, statements: record.statements.filter(({ text }) => !isOwn(text)) };
+}

@@ -1,0 +1,150 @@
+import type { Observed, ProofVerdict } from '../core/proof.js';
+import { count } from '../report/figures.js';
+import { compareCalls, type Difference } from './compare.js';
+import type { TraceRecord, TracedMessage } from './record.js';
+import type { ProofRuleId } from './rules.js';
+
+/** The records of one handler in each pass. */
+export interface Calls {
+  readonly off: readonly TraceRecord[];
+  readonly on: readonly TraceRecord[];
+  /** Null if nothing differed, so that the pass was not needed. */
+  readonly offAgain: readonly TraceRecord[] | null;
+  readonly crash: readonly TraceRecord[];
+}
+
+export interface Judgement {
+  readonly verdict: ProofVerdict;
+  /** Null if the handler is proved. */
+  readonly rule: ProofRuleId | null;
+  readonly summary: string;
+  /** Further differences. */
+  readonly details: readonly string[];
+}
+
+export interface Surroundings {
+  /** Returns a site as ` (file:line)`, or nothing. */
+  readonly cite: (site: string) => string;
+  /** Message types that the relay has no route for. */
+  readonly unrouted: readonly string[];
+}
+
+const rowFaults: Readonly<Record<string, string>> = {
+  missing: 'has no row after the commit',
+  refused: 'is not allowed by its route',
+  changed: 'reads back from its row as another message',
+};
+
+export function notProved(reason: string, rule: ProofRuleId = 'not-proved'): Judgement {
+  return { verdict: 'not-proved', rule, summary: `not proved: ${reason}`, details: [] };
+}
+
+export function judge(calls: Calls, surroundings: Surroundings): Judgement {
+  const { off, on } = calls;
+  if (off.length + on.length === 0) return { ...notProved(''), summary: 'not reached by this command' };
+  if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
+    return notProved('the command sets OUTBOX_SCOPES itself', 'command-unreliable');
+  return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls);
+}
+
+function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): Judgement | null {
+  const noise = offAgain === null ? [] : compareCalls(off, offAgain);
+  const differences = compareCalls(off, on);
+  if (differences.length === 0) return null;
+  const describe = ({ what, counts, site }: Difference, first: string, second: string): string =>
+    `${shorten(what)} ${times(counts[0])} ${first}, ${times(counts[1])} ${second}${cite(site)}`;
+  const [summary, ...details] = differences
+    .filter(({ what }) => !noise.some((each) => each.what === what))
+    // Text with a random part is new in each run, so what only the scope's pass has may be noise too.
+    .filter(
+      ({ what, counts }) => counts[0] > 0 || what.startsWith('it threw') || !noise.some((each) => each.counts[0] === 0),
+    )
+    .map((each) => describe(each, 'without the scope', 'with it'));
+  if (summary !== undefined)
+    return { verdict: 'differs', rule: 'behaviour-differs', summary: `DIFFERS: ${summary}`, details };
+  const [example = ''] = noise.map((each) => describe(each, 'in one run without scopes', 'in another'));
+  return notProved(`the command differs from itself: ${example}`, 'command-unreliable');
+}
+
+function findLoss({ on, crash }: Calls, { unrouted }: Surroundings): Judgement | null {
+  const unstored = on.filter(hasWritten).flatMap(({ messages, earlyCommits: [early] }) =>
+    messages
+      .filter(({ isSent, isStored, isMocked }) => isSent && !isStored && !isMocked)
+      .map(({ type, isLate }) => {
+        const late = isLate === true ? ', after its scope had ended' : '';
+        return `'${type}' was sent without a row${early === undefined ? late : `, after an early commit (${early})`}`;
+      }),
+  );
+  const checked = messagesOf(crash).filter(({ row }) => row !== undefined);
+  const undeliverable = checked.flatMap(({ type, destination, row = '' }) => {
+    const fault = rowFaults[row] ?? (unrouted.includes(type) ? "is not among the relay's routes" : null);
+    return fault === null ? [] : [`'${type}' to '${destination}' ${fault}`];
+  });
+  const [first, ...details] = new Set([...unstored, ...undeliverable]);
+  if (first === undefined) return null;
+  const losses = describeLosses(checked.length + unstored.length, unstored.length + undeliverable.length);
+  return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, details };
+}
+
+function judgeCrash({ on, crash }: Calls): Judgement {
+  const messages = messagesOf(on);
+  const rows = messagesOf(crash).flatMap(({ row }) => row ?? []);
+  if (on.every(({ statements }) => statements.length === 0))
+    return notProved('it ran only against mocks, or on a pool that is not joined');
+  if (messages.length === 0) return notProved('same statements, but no call published, or its publisher is a mock');
+  if (!on.some((call) => hasWritten(call) && call.messages.length > 0))
+    return notProved('same statements, but no call both wrote and published');
+  if (!messages.some(({ isStored }) => isStored))
+    return messages.some(({ isMocked }) => isMocked)
+      ? notProved('same statements, but it published only to mocks, and no row was committed')
+      : notProved('same statements, same messages, but each transaction was rolled back');
+  if (rows.length === 0) return notProved('same statements, same messages, but the crash pass did not reach it');
+  if (rows.includes('unreadable')) return notProved('same statements, same messages, but its rows could not be read');
+  const mocked = messages.every(({ isMocked }) => isMocked) ? ' (to a mocked client)' : '';
+  const summary = `same statements, same messages${mocked}; ${describeLosses(rows.length, 0)}`;
+  return { verdict: 'proved', rule: null, summary, details: [] };
+}
+
+export function observe(on: readonly TraceRecord[]): Observed {
+  const durations = on.flatMap(({ transactionMs }) => transactionMs ?? []);
+  const calls = on.flatMap(({ outsideCalls }) => outsideCalls ?? []).filter(({ isInTransaction }) => isInTransaction);
+  return {
+    calls: on.length,
+    maxTransactionMs: durations.length === 0 ? null : durations.reduce((a, b) => Math.max(a, b)),
+    outsideCalls: on.some((each) => each.outsideCalls === null) ? null : [...new Set(calls.map(({ text }) => text))],
+    earlyCommits: on.filter(({ earlyCommits }) => earlyCommits.length > 0).length,
+  };
+}
+
+/** Returns what the scope changed by design, but its owner may not expect. */
+export function findSideEffects(on: readonly TraceRecord[], { cite }: Surroundings): readonly string[] {
+  const withheld = messagesOf(on).filter(({ isSent, isStored }) => !isSent && !isStored).length;
+  const effects = on.flatMap(({ outsideCalls, earlyCommits }) => [
+    ...(outsideCalls ?? [])
+      .filter(({ isInTransaction }) => isInTransaction)
+      .map(({ text, site = '' }) => `'${text}' left the process while the transaction was open${cite(site)}`),
+    ...earlyCommits.map((reason) => `the scope committed early (${reason})`),
+  ]);
+  if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the legacy code sends`);
+  return [...new Set(effects)];
+}
+
+function hasWritten({ statements }: TraceRecord): boolean {
+  return statements.some(({ isWrite, hasFailed, isLate }) => isWrite && hasFailed !== true && isLate !== true);
+}
+
+function messagesOf(records: readonly TraceRecord[]): readonly TracedMessage[] {
+  return records.flatMap(({ messages }) => messages);
+}
+
+function describeLosses(legacy: number, outbox: number): string {
+  return `crash after commit: legacy loses ${legacy}, outbox loses ${outbox}`;
+}
+
+function times(number: number): string {
+  return number === 1 ? 'once' : `${number} times`;
+}
+
+function shorten(text: string): string {
+  return text.length <= 200 ? text : `${text.slice(0, 110)} … ${text.slice(-85)}`;
+}

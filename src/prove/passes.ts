@@ -1,0 +1,103 @@
+import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { ToolError } from '../core/errors.js';
+import { groupBy } from '../core/group.js';
+import { compareCalls } from './compare.js';
+import { readTrace } from './read-trace.js';
+import { crashFile, type TraceRecord } from './record.js';
+import { runCommand, type CommandResult } from './run-command.js';
+
+export type PassKind = 'off' | 'on' | 'off-again' | 'crash';
+
+export interface Pass extends CommandResult {
+  readonly kind: PassKind;
+  readonly logFile: string;
+  readonly records: readonly TraceRecord[];
+}
+
+export interface Trial {
+  readonly command: readonly string[];
+  readonly reset: string | undefined;
+  readonly cwd: string;
+  /** An empty folder for traces and output. */
+  readonly folder: string;
+  /** Returns the records that count. */
+  readonly select: (records: readonly TraceRecord[]) => readonly TraceRecord[];
+  readonly onProgress: (kind: PassKind, elapsedMs: number) => void;
+  readonly onPass: (pass: Pass) => void;
+}
+
+/** Runs the command as often as it takes, and stops at the first pass that makes the others pointless. */
+export async function runPasses(trial: Trial): Promise<readonly Pass[]> {
+  const passes: Pass[] = [];
+  const run = async (kind: PassKind, spared: readonly string[] = []): Promise<Pass> => {
+    const pass = await runPass(trial, { kind, spared, earlier: passes });
+    passes.push(pass);
+    trial.onPass(pass);
+    return pass;
+  };
+  const off = await run('off');
+  if (off.exitCode !== 0 || off.records.length === 0) return passes;
+  const on = await run('on');
+  if (on.exitCode !== 0 || differ(off.records, on.records)) await run('off-again');
+  if (passes.some(({ exitCode }) => exitCode !== 0)) return passes;
+  // A test that waits for a dropped message ends early. The next round spares its scope, and so gets further.
+  const storing = on.records.filter(({ messages }) => messages.some(({ isStored }) => isStored));
+  const checked = new Set<string>();
+  while (storing.some(({ site }) => !checked.has(site))) {
+    const { records, exitCode } = await run('crash', [...checked]);
+    const reached = records.filter(({ messages }) => messages.some(({ row }) => row !== undefined));
+    const isFurther = reached.some(({ site }) => !checked.has(site) && storing.some((each) => each.site === site));
+    if (exitCode === 0 || !isFurther) break;
+    for (const { site } of reached) checked.add(site);
+  }
+  return passes;
+}
+
+function differ(first: readonly TraceRecord[], second: readonly TraceRecord[]): boolean {
+  const [ones, others] = [groupBy(first, ({ site }) => site), groupBy(second, ({ site }) => site)];
+  const sites = new Set([...ones.keys(), ...others.keys()]);
+  return [...sites].some((site) => compareCalls(ones.get(site) ?? [], others.get(site) ?? []).length > 0);
+}
+
+interface PassPlan {
+  readonly kind: PassKind;
+  readonly spared: readonly string[];
+  readonly earlier: readonly Pass[];
+}
+
+async function runPass(trial: Trial, { kind, spared, earlier }: PassPlan): Promise<Pass> {
+  const folder = path.join(trial.folder, `${earlier.length + 1}-${kind}`);
+  const [logFile, permit] = [`${folder}.log`, path.join(folder, crashFile)];
+  trial.onProgress(kind, 0);
+  if (earlier.length > 0) await reset(trial);
+  mkdirSync(folder);
+  if (kind === 'crash') writeFileSync(permit, JSON.stringify(spared));
+  const usualMs = earlier[0]?.elapsedMs ?? Infinity;
+  const result = await runCommand({
+    command: trial.command,
+    cwd: trial.cwd,
+    env: { OUTBOX_SCOPES: kind.startsWith('off') ? 'off' : 'on', OUTBOX_TRACE: folder },
+    logFile,
+    // A scope can hang, and a test may wait for ever for a message that was dropped.
+    limitMs: kind === 'crash' ? 3 * usualMs + 20_000 : 5 * usualMs + 60_000,
+    stopsChildren: true,
+    onTick(elapsedMs) {
+      if (kind === 'crash') utimesSync(permit, new Date(), new Date());
+      trial.onProgress(kind, elapsedMs);
+    },
+  }).finally(() => rmSync(permit, { force: true }));
+  return { ...result, kind, logFile, records: trial.select(readTrace(folder)) };
+}
+
+async function reset({ reset: command, cwd, folder }: Trial): Promise<void> {
+  if (command === undefined) return;
+  const logFile = path.join(folder, 'reset.log');
+  const settings = { cwd, env: {}, logFile, limitMs: Infinity, stopsChildren: false, onTick: (): void => undefined };
+  const { exitCode, ending } = await runCommand({ ...settings, command: [command] });
+  if (exitCode !== 0)
+    throw new ToolError(`The command of --reset failed (${ending}).`, {
+      code: 'reset-failed',
+      hint: `Its output is in '${logFile}'.`,
+    });
+}

@@ -1,0 +1,24 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { toObject } from '../workspace/json.js';
+import type { TraceRecord } from './record.js';
+
+/** Returns the records in a trace folder, each in its last version. */
+export function readTrace(folder: string): readonly TraceRecord[] {
+  const records = readdirSync(folder)
+    .filter((name) => name.endsWith('.jsonl'))
+    .flatMap((name) => readFileSync(path.join(folder, name), 'utf8').split('\n').flatMap(parseLine));
+  const latest = new Map(records.map((record) => [record.id, record]));
+  return [...latest.values()].filter(({ outcome }) => outcome !== 'repeated');
+}
+
+/** A process that is killed may leave half a line. */
+function parseLine(line: string): readonly TraceRecord[] {
+  try {
+    const value: unknown = JSON.parse(line);
+    const { version, statements, messages } = toObject(value);
+    return version === 1 && Array.isArray(statements) && Array.isArray(messages) ? [value as TraceRecord] : [];
+  } catch {
+    return [];
+  }
+}
