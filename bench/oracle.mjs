@@ -73,6 +73,7 @@ async function main() {
   }));
   for (const orm of names) print(orm, reports.filter((each) => each.orm === orm));
   print('all', reports);
+  console.log(`  prove: ${tally(reports.flatMap(({ proofs }) => proofs))}`);
   console.log(`  shapes and answers that ran: ${tally(reports.flatMap(({ covered }) => covered))}`);
   console.log(`  shapes that were refused: ${tally(reports.flatMap(({ uncovered }) => uncovered))}`);
   process.exit(reports.some(({ failures }) => failures.length > 0) ? 1 : 0);

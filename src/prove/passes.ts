@@ -1,17 +1,18 @@
-import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
 import { groupBy } from '../core/group.js';
+import { runCommand, type CommandResult } from '../workspace/run-command.js';
+import { createSubfolder, withFreshFile } from '../workspace/scratch.js';
 import { compareCalls } from './compare.js';
 import { readTrace } from './read-trace.js';
 import { crashFile, type TraceRecord } from './record.js';
-import { runCommand, type CommandResult } from './run-command.js';
 
 export type PassKind = 'off' | 'on' | 'off-again' | 'crash';
 
 export interface Pass extends CommandResult {
   readonly kind: PassKind;
-  readonly logFile: string;
+  /** Has its trace and its output. */
+  readonly folder: string;
   readonly records: readonly TraceRecord[];
 }
 
@@ -67,27 +68,25 @@ interface PassPlan {
 }
 
 async function runPass(trial: Trial, { kind, spared, earlier }: PassPlan): Promise<Pass> {
-  const folder = path.join(trial.folder, `${earlier.length + 1}-${kind}`);
-  const [logFile, permit] = [`${folder}.log`, path.join(folder, crashFile)];
+  const folder = createSubfolder(trial.folder, `${earlier.length + 1}-${kind}`);
   trial.onProgress(kind, 0);
   if (earlier.length > 0) await reset(trial);
-  mkdirSync(folder);
-  if (kind === 'crash') writeFileSync(permit, JSON.stringify(spared));
   const usualMs = earlier[0]?.elapsedMs ?? Infinity;
-  const result = await runCommand({
-    command: trial.command,
-    cwd: trial.cwd,
-    env: { OUTBOX_SCOPES: kind.startsWith('off') ? 'off' : 'on', OUTBOX_TRACE: folder },
-    logFile,
-    // A scope can hang, and a test may wait for ever for a message that was dropped.
-    limitMs: kind === 'crash' ? 3 * usualMs + 20_000 : 5 * usualMs + 60_000,
-    stopsChildren: true,
-    onTick(elapsedMs) {
-      if (kind === 'crash') utimesSync(permit, new Date(), new Date());
-      trial.onProgress(kind, elapsedMs);
-    },
-  }).finally(() => rmSync(permit, { force: true }));
-  return { ...result, kind, logFile, records: trial.select(readTrace(folder)) };
+  const run = (): Promise<CommandResult> =>
+    runCommand({
+      command: trial.command,
+      cwd: trial.cwd,
+      env: { OUTBOX_SCOPES: kind.startsWith('off') ? 'off' : 'on', OUTBOX_TRACE: folder },
+      logFile: path.join(folder, 'output.log'),
+      // A scope can hang, and a test may wait for ever for a message that was dropped.
+      limitMs: kind === 'crash' ? 3 * usualMs + 20_000 : 5 * usualMs + 60_000,
+      stopsChildren: true,
+      onTick: (elapsedMs) => trial.onProgress(kind, elapsedMs),
+    });
+  const result = await (kind === 'crash'
+    ? withFreshFile(path.join(folder, crashFile), JSON.stringify(spared), run)
+    : run());
+  return { ...result, kind, folder, records: trial.select(readTrace(folder)) };
 }
 
 async function reset({ reset: command, cwd, folder }: Trial): Promise<void> {

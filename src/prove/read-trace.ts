@@ -1,13 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { toObject } from '../workspace/json.js';
+import { readLines } from '../workspace/scratch.js';
 import type { TraceRecord } from './record.js';
 
 /** Returns the records in a trace folder, each in its last version. */
 export function readTrace(folder: string): readonly TraceRecord[] {
-  const records = readdirSync(folder)
-    .filter((name) => name.endsWith('.jsonl'))
-    .flatMap((name) => readFileSync(path.join(folder, name), 'utf8').split('\n').flatMap(parseLine));
+  const records = readLines(folder, '.jsonl').flatMap(parseLine);
   const latest = new Map(records.map((record) => [record.id, record]));
   return [...latest.values()].filter(({ outcome }) => outcome !== 'repeated');
 }

@@ -22,6 +22,7 @@ async function parse(...args: readonly string[]): Promise<Call> {
     'plan',
     'migration',
     'rewrite',
+    'prove',
     'inbox',
     'relay',
     'update',
@@ -50,6 +51,11 @@ describe('a command line and the options it becomes', () => {
   const table: readonly (readonly [line: string, command: string, options: object])[] = [
     ['', 'wizard', usual],
     ['--cwd shop --quiet', 'wizard', { ...usual, cwd: 'shop', quiet: true }],
+    [
+      'prove place --reset seed -- npm test -- --format tap',
+      'prove',
+      { ...usual, handlers: ['place'], reset: 'seed', command: ['npm', 'test', '--', '--format', 'tap'] },
+    ],
     ['scan', 'scan', { ...usual, paths: [] }],
     ['scan src lib/a.ts', 'scan', { ...usual, paths: ['src', 'lib/a.ts'] }],
     [

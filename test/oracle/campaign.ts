@@ -7,6 +7,7 @@ import { generate, generateSubscriber, simplifications, type Program } from './g
 import { createHost } from './host.js';
 import { orms, type OrmName, type OrmSyntax } from './orms.js';
 import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
+import { prove } from './prove.js';
 import { folderOf, type Files } from './render.js';
 import { shapesOf } from './shapes.js';
 import { withTenants, type Tenancy } from './tenants.js';
@@ -40,7 +41,12 @@ export interface Batch {
 export interface Failure {
   readonly program: Program;
   /** A string if the rewritten code does not load. */
-  readonly difference: Difference | SubscriberDifference | ContendedDifference | string;
+  readonly difference:
+    | { readonly rule: 'prove'; readonly summary: string }
+    | Difference
+    | SubscriberDifference
+    | ContendedDifference
+    | string;
   readonly before: Files;
   readonly after: Files;
 }
@@ -53,6 +59,8 @@ export interface Report {
   /** The shapes and answers of the rewritten programs, and the shapes of the others. */
   readonly covered: string[];
   readonly uncovered: string[];
+  /** The verdict of `prove` on each sound handler with a joined pool. */
+  readonly proofs: string[];
   readonly failures: Failure[];
 }
 
@@ -133,7 +141,12 @@ export async function runBatch(batch: Batch): Promise<Report> {
     const logsSendErrors = rewrite.notes?.some((note) => note.includes('A send that fails is then logged')) === true;
     const keepsSendErrors = allowances.keepsSendErrors && !logsSendErrors;
     const difference = await compare(program, { old, rewritten }, { hasSavepoints, keepsSendErrors, told });
-    return difference === null ? null : { program, difference, before, after };
+    if (difference !== null) return { program, difference, before, after };
+    if (!setting.isJoined) return null;
+    const { verdict, summary } = await prove(host.env, () => rewritten(null));
+    report.proofs.push(verdict === 'not-proved' ? summary : verdict);
+    const isAlarm = verdict === 'differs' || verdict === 'loses';
+    return isAlarm ? { program, difference: { rule: 'prove', summary }, before, after } : null;
   };
   const shrunk = async (failure: Failure): Promise<Failure> => {
     const candidates = simplifications(failure.program.body).map((body, seed) => ({ ...failure.program, seed, body }));
@@ -145,7 +158,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
     return failure;
   };
 
-  const report: Report = { codemods: [], refusals: [], covered: [], uncovered: [], failures: [] };
+  const report: Report = { codemods: [], refusals: [], covered: [], uncovered: [], proofs: [], failures: [] };
   try {
     const rewriteOf = rewriter(setting, intact, programs);
     for (const program of programs) {

@@ -47,6 +47,8 @@ export interface Leftovers {
 
 /** Runs the handlers of one project on its database. */
 export interface Host {
+  /** What the loaded code sees as `process.env`. */
+  readonly env: Record<string, string>;
   load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
   /** Each run calls the handler once for each input, all at once. A subscriber gets so many `copies` of each as its message. */
   loadForMany(
@@ -193,6 +195,7 @@ export async function createHost(
   };
 
   return {
+    env: globals.process.env,
     load(files, program) {
       const own: typeof shared = new Map();
       const handler = handlerOf(files, program, own);

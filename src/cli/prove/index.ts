@@ -1,6 +1,3 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -9,8 +6,9 @@ import { runtimeOutdated } from '../../plan/code-rules.js';
 import { withoutOwnStatements } from '../../prove/compare.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
 import { proofRules } from '../../prove/rules.js';
-import { createLocator } from '../../prove/sites.js';
 import { count } from '../../report/figures.js';
+import { createScratchFolder, readLines, removeScratch } from '../../workspace/scratch.js';
+import { createLocator } from '../../workspace/source-maps.js';
 import { renderProblems } from '../check/render.js';
 import { findRuntimeProblems } from '../check/runtime.js';
 import { openContext, type CommandContext } from '../context.js';
@@ -44,7 +42,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   const isNamed = options.handlers.length > 0;
   const locate = createLocator(cwd);
   const subjectOf = createMatcher(workspace, all, locate);
-  const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-prove-'));
+  const folder = createScratchFolder();
   const passes = await runAnnounced(context, {
     command,
     reset,
@@ -83,7 +81,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
     out.note(`The output and the trace of each pass are in '${folder}'.`);
     return exitCode.findings;
   }
-  rmSync(folder, { recursive: true, force: true });
+  removeScratch(folder);
   return exitCode.ok;
 }
 
@@ -104,8 +102,8 @@ async function runAnnounced(
     onPass: ({ kind, records, ending }) => out.note(`${passNames[kind]}: ${count(records.length, 'call')}, ${ending}`),
   });
   const failed = findFailure(passes)?.pass;
-  const output = failed === undefined ? '' : stripVTControlCharacters(readFileSync(failed.logFile, 'utf8')).trimEnd();
-  if (output !== '') out.note(['\nThe failing run ended with:', ...output.split(/\r?\n/).slice(-20)].join('\n  '));
+  const output = failed === undefined ? '' : readLines(failed.folder, '.log').slice(-20).join('\n  ');
+  if (output !== '') out.note(`\nThe failing run ended with:\n  ${stripVTControlCharacters(output)}`);
   out.note('');
   return passes;
 }

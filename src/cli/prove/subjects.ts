@@ -4,7 +4,7 @@ import { getOrMake } from '../../core/memo.js';
 import { nearestNames } from '../../core/nearest.js';
 import { matchRecord, type Target } from '../../prove/match.js';
 import type { TraceRecord } from '../../prove/record.js';
-import type { Locate } from '../../prove/sites.js';
+import type { Locate } from '../../workspace/source-maps.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { ReadProject } from '../facts.js';
 

@@ -41,8 +41,9 @@ export function withoutValues(text: string, dialect: Dialect): string {
   const nameQuote = dialect === 'mysql' ? '`' : '"';
   const withoutStrings = text
     .replace(quoted[dialect], (found) => (found.startsWith(nameQuote) ? found : /^[-/#]/.test(found) ? ' ' : '?'))
-    // What follows a quote that is never closed may be data, too.
-    .replace(/'[^]*/, '?')
+    // After a quote that is not escaped, the rest may be data.
+    .replace(/(?:'|\?\w)[^]*/, '?')
+    .replace(/\?+/g, '?')
     .replace(/\s+/g, ' ');
   return maskIds(withoutStrings.replace(/"[^"]*"|`[^`]*`/g, maskIds).replace(plainValue, '?'))
     .replace(/((?:^|;) ?(?:set (?:local |session )?(?:role|authorization|[\w.@"]+ ?(?:=|to\b))|use\b))[^;]*/gi, '$1 ?')

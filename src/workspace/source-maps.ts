@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { getOrMake } from '../core/memo.js';
 import type { Place } from '../core/place.js';
 
-/** Turns the site of a record into a place in the project's source. */
+/** Turns `file:line:column` of a stack trace into a place in the project's source. */
 export type Locate = (site: string) => Place;
 
 /** A site in compiled code is followed through its source map, if it has one. */

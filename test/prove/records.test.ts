@@ -1,0 +1,70 @@
+import path from 'node:path';
+import ts from 'typescript';
+import { expect, it } from 'vitest';
+import { compareCalls, withoutOwnStatements } from '../../src/prove/compare.js';
+import { matchRecord } from '../../src/prove/match.js';
+import { readTrace } from '../../src/prove/read-trace.js';
+import { runCommand } from '../../src/workspace/run-command.js';
+import { createLocator } from '../../src/workspace/source-maps.js';
+import { temporaryProject } from '../project.js';
+
+const call = (...statements) => ({
+  version: 1,
+  outcome: 'returned',
+  messages: [],
+  statements: statements.map((each) => (typeof each === 'string' ? { text: each } : each)),
+});
+
+it('ignores order, and unawaited work that one run has cut off', () => {
+  const late = { text: 'log', isLate: true };
+  expect(compareCalls([call('a', 'b'), call('c', late)], [call('c'), call('b', 'a')])).toEqual([]);
+  expect(compareCalls([call(late)], [call('log')])).toEqual([]);
+  expect(compareCalls([call('a', 'a')], [call('a')])).toMatchObject([{ what: "'a' ran", counts: [2, 1] }]);
+});
+
+it('leaves out the writes to the outbox and the inbox, and no others', () => {
+  const record = call('INSERT INTO "app"."inbox" (id) VALUES (?)', 'inbox.updateOne', 'UPDATE inbox_mails SET a = ?');
+  expect(withoutOwnStatements(record, ['inbox'])).toEqual(call('UPDATE inbox_mails SET a = ?'));
+});
+
+it('reads the last version of each record, past a line that a kill has cut', () => {
+  const lines = [
+    { ...call('a'), id: '1' },
+    { ...call('b'), id: '1' },
+    { ...call(), id: '2', outcome: 'repeated' },
+  ];
+  const folder = temporaryProject({ '7.jsonl': `${lines.map((each) => JSON.stringify(each)).join('\n')}\n{"vers` });
+  expect(readTrace(folder)).toEqual([lines[1]]);
+});
+
+const targets = [
+  { name: 'Loans.open', file: 'src/loans.ts', line: 5, lastLine: 12, events: ['opened'] },
+  { name: 'Loans.close', file: 'src/loans.ts', line: 15, lastLine: 20, events: ['closed'] },
+  { name: 'POST /fees', file: 'src/fees.ts', line: 3, lastLine: 9, events: ['closed'] },
+];
+
+it.each([
+  ['src/loans.ts', 16, '', 'closed', 'Loans.close'],
+  ['src/loans.ts', 14, 'Loans.close', 'closed', 'Loans.close'],
+  ['src/loans.ts', 30, 'renew', 'closed', undefined],
+  ['dist/loans.js', 6, 'Object.close [as handler]', 'closed', 'Loans.close'],
+  ['dist/fees.js', 40, '', 'closed', 'POST /fees'],
+  ['dist/main.js', 900, 'e', 'opened', 'Loans.open'],
+  ['dist/main.js', 900, 'e', 'closed', undefined],
+])('matches a scope at %s:%i in %j with %s to %s', (file, line, caller, event, name) => {
+  expect(matchRecord(targets, { caller, events: [event] }, { file, line }, file.startsWith('src'))?.name).toBe(name);
+});
+
+it('follows a source map', () => {
+  const options = { fileName: 'loans.ts', compilerOptions: { inlineSourceMap: true } };
+  const root = temporaryProject({ 'loans.js': ts.transpileModule('type A = 1;\n\nopen();', options).outputText });
+  expect(createLocator(root)(`${path.join(root, 'loans.js')}:1:1`)).toEqual({ file: 'loans.ts', line: 3 });
+});
+
+it('stops a command that hangs, and names one that does not exist', async () => {
+  const cwd = temporaryProject({});
+  const run = { cwd, env: {}, logFile: path.join(cwd, 'log'), limitMs: 0, stopsChildren: true, onTick() {} };
+  const hanging = [process.execPath, '-e', 'setInterval(() => {}, 1000)'];
+  expect(await runCommand({ ...run, command: hanging })).toMatchObject({ exitCode: null });
+  await expect(runCommand({ ...run, command: ['npn', 'test'] })).rejects.toMatchObject({ code: 'cannot-start' });
+});

@@ -1,0 +1,130 @@
+import { randomUUID } from 'node:crypto';
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { createDatabase } from '../drivers/server.js';
+import { temporaryProject } from '../project.js';
+import { service } from './service.js';
+
+const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
+
+const handler = (name) => `async function ${name}(id) {
+  await pool.query('INSERT INTO items (id) VALUES ($1)', [id]);
+  await queue.add('${name}', { id });
+}
+`;
+
+const files = {
+  'package.json': JSON.stringify({ name: 'depot', dependencies: { pg: '^8.0.0', bullmq: '^5.0.0' } }),
+  'src/db.js': `const { Pool } = require('pg');
+const pool = new Pool({ connectionString: process.env.DATABASE_URL });
+module.exports = { pool };
+`,
+  'src/depot.js': `const { Queue } = require('bullmq');
+const { pool } = require('./db');
+const queue = new Queue('depot', { prefix: process.env.PREFIX, connection: { url: process.env.REDIS_URL } });
+
+${['receive', 'ship', 'scrap'].map(handler).join('\n')}
+module.exports = { receive, ship, scrap, queue };
+`,
+};
+
+describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () => {
+  const cwd = temporaryProject(files);
+  let database;
+  beforeAll(async () => {
+    database = await createDatabase('postgresql', postgres.url);
+    await outboxify(['init'], { cwd });
+    await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
+    for (const name of ['receive', 'ship', 'scrap'])
+      expect((await outboxify(['rewrite', name, '--to', 'dual-publish', '--write'], { cwd })).code).toBe(0);
+    symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  });
+  beforeEach(() => {
+    rmSync(path.join(cwd, 'has-run'), { force: true });
+    return database.reset();
+  });
+  afterAll(() => database.drop());
+
+  /** Changes a file for one test. */
+  function edit(file, from, to) {
+    const text = readFileSync(path.join(cwd, file), 'utf8');
+    expect(text).toContain(from);
+    writeFileSync(path.join(cwd, file), text.replace(from, to));
+    onTestFinished(() => writeFileSync(path.join(cwd, file), text));
+  }
+
+  function prove(requests, ...args) {
+    const script = `const { receive, ship, queue } = require('./src/depot'), { pool } = require('./src/db'), id = () => crypto.randomUUID();
+      (async () => { ${requests} })().then(() => process.exit(0));`;
+    const env = {
+      DATABASE_URL: database.url,
+      REDIS_URL: redis.url,
+      PREFIX: randomUUID(),
+      TMPDIR: temporaryProject({}),
+    };
+    return outboxify(['prove', ...args, '--', process.execPath, '-e', script], { cwd, env });
+  }
+
+  it('proves the handlers that a command reaches, also behind a test that misses its dropped message', async () => {
+    const { code, stdout, stderr } = await prove(
+      `const before = await queue.count();
+      await Promise.all([receive(id()), receive(id())]);
+      assert.equal(await queue.count(), before + 2);
+      await ship(id());`,
+      '--format=json',
+    );
+    const { handlers, passes, problems } = JSON.parse(stdout);
+    expect(handlers).toMatchObject([
+      { name: 'receive', verdict: 'proved', summary: expect.stringContaining('legacy loses 2, outbox loses 0') },
+      { name: 'scrap', verdict: 'not-proved', summary: 'not reached by this command' },
+      { name: 'ship', verdict: 'proved', observed: { calls: 1, outsideCalls: [] } },
+    ]);
+    expect(passes.map(({ kind, exitCode }) => `${kind} ${exitCode}`)).toEqual(['off 0', 'on 0', 'crash 1', 'crash 0']);
+    expect(problems).toMatchObject([{ rule: 'not-proved', severity: 'warning', file: 'src/depot.js' }]);
+    expect(stderr).toMatch(/^Running[^]*configured for[^]*Scopes off/);
+    expect(code).toBe(0);
+  });
+
+  it('reports a handler that fails only in its scope, and a command that fails with it', async () => {
+    edit('src/depot.js', '[id]);', "[id]); await pool.query('SELECT 1 / 0').catch(() => {});");
+    const { code, stdout } = await prove('await ship(id()); await receive(id());');
+    expect(stdout).toMatch(
+      /receive +1 call +DIFFERS: it threw DatabaseError 22012 0 times without the scope, once with it/,
+    );
+    expect(stdout).toMatch(/ship +1 call +not proved: the command passes with scopes off and fails with them on/);
+    expect(code).toBe(1);
+  });
+
+  it('reports a message that an early commit leaves without a row, and a request in the transaction', async () => {
+    edit('src/depot.js', '[id]);', "[id]); await fetch(globalThis.url); await pool.query('LISTEN items');");
+    const { code, stdout } = await prove(`const server = http.createServer((_, response) => response.end());
+      await events.once(server.listen(0, '127.0.0.1'), 'listening');
+      globalThis.url = 'http://127.0.0.1:' + server.address().port + '/' + id();
+      await receive(id());`);
+    expect(stdout).toContain("LOSES: 'depot' was sent without a row, after an early commit (session)");
+    expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
+    expect(code).toBe(1);
+  });
+
+  it('blames a command that differs from itself, until it is reset', async () => {
+    const requests =
+      "if (fs.existsSync('has-run')) await ship(id()); fs.writeFileSync('has-run', ''); await ship(id());";
+    expect(await prove(requests)).toMatchObject({ code: 1, stdout: expect.stringContaining('differs from itself') });
+    rmSync(path.join(cwd, 'has-run'));
+    expect((await prove(requests, 'ship', '--reset', 'rm has-run')).code).toBe(0);
+  });
+
+  it.each([
+    ["await ship(id()); throw new Error('no seed');", [], 1, /fails already with scopes off[^]*no seed/],
+    ['pool.query = async () => ({}); await ship(id());', [], 1, /not proved: it ran only against mocks/],
+    ['await ship(id());', ['scrap'], 1, /reached none of these handlers/],
+    ['await ship(id());', ['--reset', 'exit 3'], 2, /--reset failed \(exit code 3\)/],
+    ['', ['shipp'], 2, /Did you mean 'ship'/],
+  ])('proves nothing with %s %j', async (requests, args, expected, message) => {
+    const { code, stdout, stderr } = await prove(requests, ...args);
+    expect(stdout + stderr).toMatch(message);
+    expect(code).toBe(expected);
+  });
+});
