@@ -89,7 +89,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
   const wishes = {
     name: null,
     now: 0,
-    tool: syntax.packages.length === 0 ? 'sql' : null,
+    tool: syntax.packages.length === 0 || syntax.orm === 'drizzle' ? 'sql' : null,
     database: engine === 'mongodb' ? null : engine,
     live: null,
     isConcurrent: false,
