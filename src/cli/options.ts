@@ -124,6 +124,8 @@ export interface CiOptions extends WriteOptions {
   readonly provider?: 'github' | 'gitlab';
   /** Name of the secret or variable that holds a connection string. */
   readonly secret?: string;
+  /** The test command for a job that runs `prove`. */
+  readonly prove?: string;
 }
 
 export interface UpdateOptions extends WriteOptions {

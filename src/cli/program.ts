@@ -125,6 +125,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--write', 'write the file; without it, print the patch')
     .addOption(new Option('--provider <provider>', 'where the repository is').choices(['github', 'gitlab']))
     .option('--secret <name>', 'name of the secret with the connection string, to check the tables as well')
+    .option('--prove <command>', "add a job that runs 'prove' with this test command")
     .action(run(commands.ci));
   change(program.command('rewrite').argument('[handler]', 'Class.method, file:line, or the id of a finding'))
     .addOption(new Option('--to <stage>', 'stage to bring the handler to').choices(['dual-publish', 'outbox-only']))

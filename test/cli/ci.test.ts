@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { validateAction, validateWorkflow } from '@action-validator/core';
 import { afterEach, describe, expect, it, test, vi } from 'vitest';
@@ -221,5 +221,40 @@ describe('the action', () => {
     const action = parse(text) as { inputs: object; runs: { steps: { run: string }[] } };
     expect(Object.keys(action.inputs)).toEqual(['version', 'working-directory', 'base', 'database-url']);
     expect(action.runs.steps.map(({ run }) => run).join('\n')).not.toContain('${{');
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('--prove', () => {
+  const prove = `A="$B" npm test -- -t 'a: b' # \`c\` $(d) \\ && e`;
+
+  function argumentsOf(script: string, env: object): string[] {
+    const cwd = temporaryProject({ 'node_modules/.bin/outboxify': '#!/bin/sh\nprintf "%s\\n" "$@"' });
+    chmodSync(path.join(cwd, 'node_modules/.bin/outboxify'), 0o755);
+    return execFileSync('/bin/sh', ['-c', script], { cwd, env: { ...env }, encoding: 'utf8' })
+      .trimEnd()
+      .split('\n');
+  }
+
+  test('on GitHub the command arrives as typed, in a job without the secret', async () => {
+    const text = (await ci({}, { provider: 'github', prove, secret: 'LIVE' })).read(workflow) ?? '';
+    expect(validateWorkflow(text).errors).toEqual([]);
+    const job = parse(text).jobs.prove;
+    expect(argumentsOf(job.steps.at(-1).run, job.steps.at(-1).env)).toEqual(['prove', '--', prove]);
+    expect(job.permissions).toEqual({ contents: 'read' });
+    expect(JSON.stringify(job)).not.toMatch(/LIVE|ignore-scripts/);
+    const { read } = await ci({}, { provider: 'github', prove: 'echo ${{ github.head_ref }}' });
+    expect(read(workflow)).not.toContain('${{ github.head_ref');
+  });
+
+  test('on GitLab too', async () => {
+    const job = parse((await ci({}, { provider: 'gitlab', prove, secret: 'LIVE' })).read(template) ?? '')[
+      'outboxify-prove'
+    ];
+    const script = [job.before_script[0], ...job.script, 'echo "${LIVE-hidden}"'].join('\n');
+    expect(argumentsOf(script, { LIVE: 'url' })).toEqual(['prove', '--', prove, 'hidden']);
+  });
+
+  test.each(['', '--write', 'a\nb'])('rejects %j', async (command) => {
+    await expect(ci({}, { provider: 'github', prove: command })).rejects.toThrow('a test command of one line');
   });
 });

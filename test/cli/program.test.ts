@@ -209,6 +209,7 @@ describe('a command line and the options it becomes', () => {
     ['init --runtime package', 'init', { ...usual, runtime: 'package' }],
     ['update --join', 'update', { ...usual, join: true }],
     ['update --service orders --write', 'update', { ...usual, write: true, service: 'orders' }],
+    ['ci --prove ./e2e.sh', 'ci', { ...usual, prove: './e2e.sh' }],
     [
       'ci --write --provider gitlab --secret DATABASE_URL',
       'ci',

@@ -15,6 +15,8 @@ export interface WorkflowInput {
   readonly install: string;
   /** Secret with the connection string; null: no database is checked. */
   readonly secret: string | null;
+  /** The test command for `prove`, and the command that installs what it needs. Null: there is no such job. */
+  readonly prove: { readonly command: string; readonly install: string } | null;
 }
 
 export const workflowFile = '.github/workflows/outboxify.yml';
@@ -66,11 +68,28 @@ const commentMark = '<!-- outboxify -->';
 /** Returns the workflow: the check on each pull request, its findings in the code view, and a comment with the fixes. */
 export function workflowText(
   { runner, actions, nodeVersion, quote }: WorkflowStyle,
-  { install, secret }: WorkflowInput,
+  { install, secret, prove }: WorkflowInput,
 ): string {
   const use = (name: string): string => actions.get(name) ?? pinned[name] ?? name;
   // Version 5 fails if package.json names a package manager that is not installed yet; version 4 lacks the input.
   const cachesByDefault = /(?:@|\/|# *)v5\b/.test(use('actions/setup-node'));
+  const setUp = (command: string): readonly string[] => [
+    `    runs-on: ${runner}`,
+    '    defaults:',
+    '      run:',
+    '        shell: bash',
+    '    steps:',
+    `      - uses: ${use('actions/checkout')}`,
+    '        with:',
+    '          fetch-depth: 0',
+    '          persist-credentials: false',
+    `      - uses: ${use('actions/setup-node')}`,
+    '        with:',
+    `          node-version: ${quote}${nodeVersion}${quote}`,
+    ...(cachesByDefault ? ['          package-manager-cache: false'] : []),
+    '      - name: Install dependencies',
+    ...runBlock([...dependencyGuard, command]),
+  ];
   return [
     mark,
     'name: outboxify',
@@ -86,21 +105,7 @@ export function workflowText(
     '',
     'jobs:',
     '  check:',
-    `    runs-on: ${runner}`,
-    '    defaults:',
-    '      run:',
-    '        shell: bash',
-    '    steps:',
-    `      - uses: ${use('actions/checkout')}`,
-    '        with:',
-    '          fetch-depth: 0',
-    '          persist-credentials: false',
-    `      - uses: ${use('actions/setup-node')}`,
-    '        with:',
-    `          node-version: ${quote}${nodeVersion}${quote}`,
-    ...(cachesByDefault ? ['          package-manager-cache: false'] : []),
-    '      - name: Install dependencies',
-    ...runBlock([...dependencyGuard, install]),
+    ...setUp(install),
     ...checkStep(secret),
     '      - name: Show the findings in the code',
     "        if: ${{ !cancelled() && steps.check.outputs.result != '' }}",
@@ -110,8 +115,25 @@ export function workflowText(
     '          sarif_file: ${{ runner.temp }}/outboxify.sarif',
     '          category: outboxify',
     ...commentStep(),
+    ...(prove === null ? [] : proveJob(setUp(prove.install), prove.command)),
     '',
   ].join('\n');
+}
+
+/** A job of its own, because it runs the project's code: it gets neither the secret nor a token that can write. */
+function proveJob(setUp: readonly string[], command: string): readonly string[] {
+  // GitHub would evaluate an expression even in a quoted string.
+  const literal = command.replaceAll('${{', () => "${{ '$' }}{{");
+  return [
+    '  prove:',
+    '    permissions:',
+    '      contents: read',
+    ...setUp,
+    '      - name: Prove',
+    '        env:',
+    `          TEST_COMMAND: ${JSON.stringify(literal)}`,
+    ...runBlock([`${installedCommand} prove -- "$TEST_COMMAND"`]),
+  ];
 }
 
 function runBlock(lines: readonly string[]): readonly string[] {

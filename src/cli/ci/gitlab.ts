@@ -1,4 +1,5 @@
 import { parseDocument, stringify } from 'yaml';
+import { shellWord } from '../../core/invocation.js';
 import { isObject, toObject } from '../../workspace/json.js';
 import { databaseFlag, mark, nodeLike, type WorkflowInput } from './github.js';
 import { dependencyGuard, installedCommand } from './install.js';
@@ -18,14 +19,12 @@ export interface TemplateStyle {
 /** Returns the file that `.gitlab-ci.yml` includes: the check, with its findings in the code quality report. */
 export function templateText(
   { image, stage, hasMergeRequestPipelines }: TemplateStyle,
-  { install, secret }: WorkflowInput,
+  { install, secret, prove }: WorkflowInput,
 ): string {
   // A variable of the project reaches every line of the job by its name.
   const hidden = secret === null ? install : `(unset ${secret}; ${install})`;
   const database = secret === null ? '' : databaseFlag(secret);
-  return [
-    mark,
-    'outboxify:',
+  const placement = [
     ...(stage === null ? [] : [`  stage: ${stringify(stage, { version: '1.1', lineWidth: 0 }).trimEnd()}`]),
     `  image: ${image}`,
     // A merge request pipeline with this job alone would decide the merge in place of the project's tests.
@@ -33,6 +32,11 @@ export function templateText(
     ...(hasMergeRequestPipelines
       ? ['  rules:', "    - if: $CI_PIPELINE_SOURCE == 'merge_request_event'"]
       : ['  except:', '    - tags']),
+  ];
+  return [
+    mark,
+    'outboxify:',
+    ...placement,
     '  variables:',
     '    GIT_DEPTH: 0',
     '  before_script:',
@@ -53,8 +57,26 @@ export function templateText(
     '    when: always',
     '    reports:',
     `      codequality: ${reportFile}`,
+    ...(prove === null ? [] : ['', 'outboxify-prove:', ...placement, ...proveScripts(prove, secret)]),
     '',
   ].join('\n');
+}
+
+function proveScripts(
+  { command, install }: NonNullable<WorkflowInput['prove']>,
+  secret: string | null,
+): readonly string[] {
+  return [
+    '  before_script:',
+    // The tests must not write to the database that `check` inspects.
+    ...(secret === null ? [] : [`    - unset ${secret}`]),
+    '    - |',
+    ...dependencyGuard.map((line) => `      ${line}`),
+    `    - ${install}`,
+    '  script:',
+    '    - |',
+    `      ${installedCommand} prove -- ${shellWord(command)}`,
+  ];
 }
 
 /** Reads the image, the stage and the kind of pipelines from a `.gitlab-ci.yml`. */

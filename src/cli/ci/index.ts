@@ -16,8 +16,9 @@ import { readInstallation } from './install.js';
 export async function runCi(options: CiOptions): Promise<ExitCode> {
   const { cwd, workspace, out } = await openContext(options);
   const provider = options.provider ?? detect(workspace, cwd);
-  const { command: install, warnings } = readInstallation(cwd);
-  const input = { install, secret: checkedSecret(options.secret) };
+  const { command: install, withScripts, warnings } = readInstallation(cwd);
+  const prove = options.prove === undefined ? null : { command: checkedCommand(options.prove), install: withScripts };
+  const input = { install, prove, secret: checkedSecret(options.secret) };
   const [file, after] =
     provider === 'github'
       ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
@@ -44,6 +45,7 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
           file,
           provider,
           warnings.map(({ message }) => message),
+          { proves: prove !== null },
         ),
       );
   if (options.format === 'json')
@@ -58,6 +60,10 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
       workspace.read(baselineFile) === null
         ? "Next: run 'outboxify check --update-baseline' and merge the baseline first: the job uses the one on the target branch."
         : 'The job uses the baseline on the target branch, so it fails until the baseline is merged.',
+    );
+  if (outcome.outcome === 'written' && prove !== null)
+    out.note(
+      "The job for 'prove' starts no database or broker, so your command has to. It fails until a handler is proved.",
     );
   return isForeign ? exitCode.findings : exitCode.ok;
 }
@@ -105,4 +111,12 @@ function checkedSecret(name: string | undefined): string | null {
       hint: 'Keep the connection string in the settings of the repository, and give its name here.',
     },
   );
+}
+
+function checkedCommand(command: string): string {
+  if (/^[^-\s]/.test(command.trim()) && !/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(command)) return command.trim();
+  throw new UsageError("'--prove' needs a test command of one line.", {
+    code: 'missing-argument',
+    hint: "Write --prove 'npm test', and put several lines into a script.",
+  });
 }

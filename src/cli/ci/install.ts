@@ -6,6 +6,8 @@ import { parseLooseJson, toObject } from '../../workspace/json.js';
 export interface Installation {
   /** Shell command that installs the dependencies from the lockfile, dev dependencies included. */
   readonly command: string;
+  /** The same with the packages' install scripts, which tests may need. */
+  readonly withScripts: string;
   /** What the user has to change before the job can pass. */
   readonly warnings: readonly Reason[];
 }
@@ -54,6 +56,7 @@ export function readInstallation(root: string): Installation {
   const needsBuild = source !== undefined && !/\.(?:tgz|tar\.gz)$/.test(source) && !isRegistryRange(source);
   return {
     command: installCommand(manager, { version, lock: lock ?? '', needsBuild }),
+    withScripts: installCommand(manager, { version, lock: lock ?? '', needsBuild: true }),
     warnings: findWarnings(manager, { hasManifest: manifestText !== null, source, lock }),
   };
 }

@@ -30,9 +30,15 @@ export function baselineSummary(accepted: string): Description {
   ]);
 }
 
-export function ciSummary(file: string, provider: string, warnings: readonly string[]): Description {
+export function ciSummary(
+  file: string,
+  provider: string,
+  warnings: readonly string[],
+  { proves }: { readonly proves: boolean },
+): Description {
   const description = summary('outbox: run outboxify check in CI', 'ci', (quote) => [
     `${quote(file)} runs ${quote('outboxify check')}.`,
+    ...(proves ? [`A second job runs ${quote('outboxify prove')} with the project's tests.`] : []),
     ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
     'Merge the baseline first: the job uses the one on the target branch.',
     ...warnings.map((warning) => quoteProse(warning, quote)),
