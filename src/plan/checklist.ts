@@ -10,6 +10,7 @@ import { audienceOf } from './event-map.js';
 import type { HandlerState } from './handlers.js';
 import { code, text } from './markdown.js';
 import { storedSubscribers } from './next.js';
+import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
 
 /** Whether the next rewrite of a handler is possible. */
@@ -67,6 +68,8 @@ const summary: Block = {
     '3. For each event: the inbox of every subscriber.',
     '4. For each service: the cut-over, then the relay.',
     '5. For each handler, from the top: outbox-only, once its gates are met.',
+    '',
+    `After a rewrite, ${command('prove -- <your test command>')} compares the handler with its legacy code. No step waits for that.`,
   ],
 };
 
@@ -155,6 +158,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
+  const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
   return {
     key,
     lines: [
@@ -173,6 +177,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
         isLater: first !== null,
         flags: gateFlags(facts),
       }),
+      ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
     ],
   };
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 
 /** Files directly in a folder of the tool's own, such as `.outboxify/undo`, which a workspace does not list; none where it is missing. */
@@ -17,4 +17,9 @@ export function listFolder(root: string, folder: string): readonly string[] {
 export function readBytes(root: string, file: string): Buffer | null {
   const absolute = path.join(root, file);
   return existsSync(absolute) ? readFileSync(absolute) : null;
+}
+
+/** In whole milliseconds since the epoch; 0 if the file does not exist. */
+export function readModifiedTime(root: string, file: string): number {
+  return Math.floor(statSync(path.join(root, file), { throwIfNoEntry: false })?.mtimeMs ?? 0);
 }

@@ -93,6 +93,24 @@ export async function openPullRequest(
   return null;
 }
 
+/** Comments on a pull request. Its description stays as it is, since people may have edited it. */
+export async function addComment(cwd: string, { url }: OpenPullRequest, body: string): Promise<void> {
+  const [, repository, number] = /^(.*)\/-\/merge_requests\/(\d+)$/.exec(url) ?? [];
+  const [tool, args] =
+    repository === undefined || number === undefined
+      ? ['gh', ['pr', 'comment', url, '--body', body]]
+      : ['glab', ['mr', 'note', number, '--repo', repository, '--message', body]];
+  try {
+    await runTool(cwd, tool, args);
+  } catch (cause) {
+    throw new ToolError(`'${tool}' could not comment on ${url}: ${stderrOf(cause).split('\n').slice(0, 3).join(' ')}`, {
+      code: `${tool}-failed`,
+      hint: 'The commit is pushed, and its message has the same text. Run the command again to add the comment.',
+      cause,
+    });
+  }
+}
+
 function toolsFor(remoteUrl: string): readonly ('gh' | 'glab')[] {
   return toolsOf[webPage(remoteUrl)?.forge ?? 'unknown'];
 }

@@ -1,3 +1,4 @@
+import type { Analysis } from '../../analysis/analysis.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { nearestNames } from '../../core/nearest.js';
 import type { ScanResult } from '../../core/report.js';
@@ -11,6 +12,7 @@ import { createPreview, type PreviewOf } from './preview.js';
 import { findQuestionKind, findRule, ruleIds, type ExplainedRule } from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
+import { findProof } from '../rewrite/proof.js';
 import { progressPrinter } from '../progress-line.js';
 
 /** `outboxify explain <finding|handler|subscriber|rule>` */
@@ -38,7 +40,7 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
     progressPrinter(context, 'Checking the rewrite: '),
   );
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
-  else printSubject(subject, { context, preview, result: analysis.result });
+  else printSubject(subject, { context, preview, analysis });
   if (kind && options.format !== 'json') out.print(`\n${ruleText(kind, out.style)}`);
   return exitCode.ok;
 }
@@ -68,15 +70,17 @@ function printSubject(
   {
     context,
     preview,
-    result,
-  }: { readonly context: CommandContext; readonly preview: PreviewOf; readonly result: ScanResult },
+    analysis,
+  }: { readonly context: CommandContext; readonly preview: PreviewOf; readonly analysis: Analysis },
 ): void {
   const { style } = context.out;
+  const { result } = analysis;
   const handlers = result.findings.map(({ handler }) => handler);
   const parts = [
     ...findings.map((finding) =>
       findingText(finding, {
         style,
+        proof: findProof({ context, analysis }, finding.handler),
         rewrite: preview(finding),
         subject: handlerSubject(finding.handler, finding.id, handlers),
       }),

@@ -1,5 +1,7 @@
 import type { Entry, Finding, SafePublish, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
+import { observedLines, proofSentence } from '../../plan/proof-text.js';
+import type { ProofState } from '../../plan/proofs.js';
 import { findingSentence } from '../../report/annotation.js';
 import { describeSafe, findingRules, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
@@ -20,10 +22,11 @@ export interface FindingTextOptions {
   readonly rewrite: Preview;
   /** How its handler is named on the command line. */
   readonly subject: string;
+  readonly proof?: ProofState | undefined;
 }
 
 /** Everything about one finding: the path that proves it, why it hurts, what the rewrite would do or why it can't. */
-export function findingText(finding: Finding, { style, rewrite, subject }: FindingTextOptions): string {
+export function findingText(finding: Finding, { style, rewrite, subject, proof }: FindingTextOptions): string {
   const { kind, handler, publish, id, confidence, stage } = finding;
   const rule = findingRules[kind];
   const head = [
@@ -37,6 +40,9 @@ export function findingText(finding: Finding, { style, rewrite, subject }: Findi
     section('The path', witnessLines(finding, style), style),
     ...(stage === 'legacy' ? [section('Why it hurts', [rule.problem, rule.pain], style)] : []),
     section('Stage', [`${stage}: ${stageTexts[stage]}`], style),
+    ...(proof === undefined
+      ? []
+      : [section('Proof', [proofSentence(proof, printable), ...observedLines(proof).map(printable)], style)]),
     rewriteSection(finding, { rewrite, subject, style }),
   ].join('\n\n');
 }

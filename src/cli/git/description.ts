@@ -18,6 +18,8 @@ export interface Description {
   readonly branch: string;
   /** What is left to do by hand, for a description that sums up several commands. */
   readonly toDo?: readonly string[];
+  /** Markdown that is posted if the branch has an open pull request already. */
+  readonly comment?: string;
   sections(quote: Quote): readonly Section[];
 }
 
@@ -38,6 +40,27 @@ export function commitMessage({ subject, sections }: Description): string {
     [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`.trimEnd())].join('\n'),
   );
   return [oneLine(subject), ...parts].join('\n\n');
+}
+
+/** The reverse of `commitMessage`. */
+export function parseCommitMessage(message: string): Description {
+  const [subject = '', ...parts] = message.trim().split(/\n\n(?=\S)/);
+  const toSection = (part: string, quote: Quote): Section => {
+    const [title = '', ...rest] = part.replace(/\n {2}(?=\S)/g, ' ').split('\n');
+    return {
+      title: quoteMarkup(title.replace(/:$/, ''), quote),
+      lines: rest.filter((line) => /^\S/.test(line)).map((line) => quoteMarkup(line.replace(/^- /, ''), quote)),
+      block: rest.filter((line) => !/^\S/.test(line)).map((line) => line.slice(4)),
+    };
+  };
+  return { subject, branch: subject, sections: (quote) => parts.map((part) => toSection(part, quote)) };
+}
+
+/** For a sentence with names from the project: quotes every word that Markdown or a forge would act on. */
+export function quoteMarkup(text: string, quote: Quote): string {
+  return text.replace(/(?:--answer )?\S+/g, (word) =>
+    /[`*_<>[\]@#&~|\\$!]|:\/\/|^\/|^--answer /.test(word) ? quote(word) : word,
+  );
 }
 
 /** The description of a pull request, in Markdown. */

@@ -1,7 +1,7 @@
 import { ToolError } from '../../core/errors.js';
 import { shellWord } from '../../core/invocation.js';
 import { branchPrefix, remoteTip } from '../../workspace/branches.js';
-import { compareLink, findPullRequest, openPullRequest } from '../../workspace/forge.js';
+import { addComment, compareLink, findPullRequest, openPullRequest } from '../../workspace/forge.js';
 import { git, push, pushRemote, remoteUrls } from '../../workspace/git.js';
 import { findGitHubTarget } from '../../workspace/github-target.js';
 import { oneLine, pullRequestBody, type Description } from './description.js';
@@ -13,6 +13,8 @@ export interface Branches {
   readonly base: string | null;
   /** Whether `base` is a branch of outboxify that the change builds on. */
   readonly isStacked: boolean;
+  /** How many commits the change has; one if missing. */
+  readonly commits?: number;
 }
 
 interface Published {
@@ -50,7 +52,7 @@ async function pushAndOpen(cwd: string, branches: Branches, description: Descrip
   const base = isStacked || tip !== null ? start : null;
   // The count fails if the remote's commit has not been fetched.
   const ahead = tip === null ? null : await git(cwd, ['rev-list', '--count', `${tip}..HEAD`]).catch(() => null);
-  if (ahead !== null && ahead !== '1')
+  if (ahead !== null && ahead !== String(branches.commits ?? 1))
     notes.push(`The pull request also shows the commits of '${base ?? ''}' that you have not pushed yet.`);
   const wasPushed = (await remoteTip(cwd, head)) !== null;
   await pushBranch(cwd, remote, head);
@@ -60,6 +62,7 @@ async function pushAndOpen(cwd: string, branches: Branches, description: Descrip
   const opened =
     (wasPushed ? await findPullRequest(cwd, url, request) : null) ?? (await openPullRequest(cwd, url, request));
   if (opened !== null) {
+    if (!opened.isNew && description.comment !== undefined) await addComment(cwd, opened, description.comment);
     const label = opened.isNew ? 'Pull request' : 'Added to the open pull request';
     return { notes: [...notes, `${label}: ${opened.url}`], url: opened.url };
   }

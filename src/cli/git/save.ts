@@ -22,6 +22,8 @@ export interface SaveOptions extends GitOptions {
   readonly write?: boolean;
   /** The branch that is checked out, perhaps detached, because the change builds on it. */
   readonly stackedOn?: string;
+  /** Files that are written already and belong in the commit. */
+  readonly attached?: readonly string[];
 }
 
 export interface Saved {
@@ -80,6 +82,7 @@ export async function applyChanges(
   const { outcome, hash } = await writeAndCommit(cwd, branch, {
     changes,
     tracked,
+    attached: options.attached ?? [],
     message: commitMessage(description),
   });
   notes.push(`Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`);
@@ -102,7 +105,12 @@ export async function startsBranch(cwd: string, { branch, pr }: GitOptions): Pro
   return current === null || current.startsWith(branchPrefix) || !(await isOwnBranch(cwd, current));
 }
 
-async function newBranchName(cwd: string, options: GitOptions, description: Description): Promise<string | null> {
+/** Returns null if the commit goes on the current branch. */
+export async function newBranchName(
+  cwd: string,
+  options: GitOptions,
+  description: Description,
+): Promise<string | null> {
   if (typeof options.branch === 'string') return options.branch;
   if (!(await startsBranch(cwd, options))) return null;
   const wanted = branchNameFor(description.branch);
@@ -116,6 +124,7 @@ async function newBranchName(cwd: string, options: GitOptions, description: Desc
 interface Commit {
   readonly changes: readonly Change[];
   readonly tracked: readonly string[];
+  readonly attached: readonly string[];
   readonly message: string;
 }
 
@@ -123,12 +132,12 @@ interface Commit {
 async function writeAndCommit(
   cwd: string,
   branch: string | null,
-  { changes, tracked, message }: Commit,
+  { changes, tracked, attached, message }: Commit,
 ): Promise<{ readonly outcome: ChangeOutcome; readonly hash: string }> {
   const [goBack, start] = [await rememberCheckout(cwd), await head(cwd)];
   if (branch !== null) await createBranch(cwd, branch);
   try {
-    return { outcome: diskSink(cwd).apply(changes), hash: await commit(cwd, tracked, message) };
+    return { outcome: diskSink(cwd).apply(changes), hash: await commit(cwd, [...tracked, ...attached], message) };
   } catch (error) {
     if (branch === null || start === null || (await head(cwd)) !== start) throw error;
     await discard(cwd, tracked);

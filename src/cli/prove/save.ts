@@ -1,10 +1,9 @@
-import { statSync } from 'node:fs';
-import path from 'node:path';
 import type { HandlerProof } from '../../core/proof.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { indexAmongNamesakes } from '../../plan/proofs.js';
 import { readProvedCode } from '../../plan/proved-code.js';
 import { printable } from '../../report/text.js';
+import { readModifiedTime } from '../../workspace/folder.js';
 import { addProof, proofPrefix, readProofs, type ProofRecord } from '../../workspace/proofs.js';
 import { diskSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
@@ -34,7 +33,7 @@ export async function saveProofs(
       continue;
     }
     const known = facts.proofs?.get(handler);
-    if (verdict === 'not-proved' && known?.isOutdated === false && known.verdict !== verdict) continue;
+    if (known?.isOutdated === false && !replaces(proof, known)) continue;
     records.push({
       name,
       file,
@@ -57,12 +56,18 @@ export async function saveProofs(
   ]);
 }
 
+/** An inconclusive run never hides a fault, and a run on mocks never hides a proof. */
+function replaces({ verdict, observed }: HandlerProof, known: ProofRecord): boolean {
+  if (verdict !== 'not-proved' || known.verdict === 'not-proved') return true;
+  return known.verdict === 'proved' && observed.maxTransactionMs !== null;
+}
+
 function isResultOf({ file, line, name }: HandlerProof, handler: HandlerState): boolean {
   return file === handler.file && line === handler.line && name === handler.name;
 }
 
 function wasEdited({ cwd, openedAt = Infinity }: CommandContext, file: string): boolean {
-  const editedAt = Math.floor(statSync(path.join(cwd, file), { throwIfNoEntry: false })?.mtimeMs ?? 0);
+  const editedAt = readModifiedTime(cwd, file);
   // A time in the future comes from another machine's clock.
   return editedAt > openedAt && editedAt <= Date.now();
 }

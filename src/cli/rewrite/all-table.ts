@@ -1,3 +1,4 @@
+import { invocation } from '../../core/invocation.js';
 import type { Question, Reason, RiskList } from '../../core/outcome.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
@@ -29,7 +30,14 @@ export function toRow(name: string, { outcome, notes, branch, stackedOn, url }: 
     return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
   return reasons.length === 0
-    ? { name, status: 'asks', stackedOn, questions: outcome.questions ?? [], risks: listRisks(outcome.questions) }
+    ? {
+        name,
+        status: 'asks',
+        stackedOn,
+        questions: outcome.questions ?? [],
+        risks: listRisks(outcome.questions),
+        ...(notes.length > 0 ? { notes } : {}),
+      }
     : { name, status: 'refused', reasons };
 }
 
@@ -55,6 +63,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     const names = rows.filter((row) => row.risks?.id === risks.id).map(({ name }) => name);
     out.print(`${riskListLines(risks, names.join(', ')).join('\n')}\n`);
   }
+  for (const { name, notes = [] } of rows)
+    for (const note of notes) if (note.startsWith('Observed by ')) out.print(`${oneLine(name)}: ${note}\n`);
   if (questions.size > 0) out.print(`${IF_NONE_FITS}\n`);
   // Each commit holds what changes in behaviour; these concern the person at the terminal.
   const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
@@ -70,6 +80,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   const width = Math.max(...cells.map(([name = '']) => name.length));
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
+  if (rows.some((row) => row.notes?.some((note) => note.startsWith('Next: '))))
+    out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
   if (!wantsCommit(options))
     out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");

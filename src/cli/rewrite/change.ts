@@ -83,7 +83,7 @@ function refused(reasons: readonly Reason[]): ChangeOutcome {
   return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
-function report(
+export function report(
   { out }: CommandContext,
   options: ChangeOptions,
   { outcome, notes }: { readonly outcome: ChangeOutcome; readonly notes: readonly string[] },

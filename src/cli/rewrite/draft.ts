@@ -13,6 +13,16 @@ import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { keepAnswers } from './answers.js';
 import type { Job } from './job.js';
 import { withMigrationFlags } from './missing-table.js';
+import {
+  findProofAfter,
+  isProvable,
+  missingProofSection,
+  proofSection,
+  publishCommand,
+  uncommittedProofFiles,
+} from './proof.js';
+import { ANSWERS_TITLE } from './sections.js';
+import { observedLines, proveCommand } from '../../plan/proof-text.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 
 /** A rewrite with every file that goes with it, not yet written. */
@@ -22,6 +32,10 @@ export interface Draft {
   readonly changes: readonly Change[];
   readonly notes: readonly string[];
   readonly description: Description;
+  /** The files of its proof, which are committed with it. */
+  readonly attached?: readonly string[];
+  /** What to say once it is written. */
+  readonly next?: string;
 }
 
 const uncheckedTypes =
@@ -54,7 +68,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
     return {
       refusal: forCommit(options, await refusalOf(context, about.file, prepared)),
       changes: [],
-      notes: [],
+      notes: (prepared.questions ?? []).length > 0 ? observedLines(job.lastProof?.()).map(printable) : [],
       description,
     };
   const isOnBranch = options.branch !== undefined || options.pr === true;
@@ -67,7 +81,34 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const changes = await withExemptions(context, [...edited, ...records]);
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
   if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
-  return { refusal: null, changes, notes, description };
+  const draft = { refusal: null, changes, notes, description };
+  return job.lastProof !== undefined && isProvable(prepared.changes, about.stage)
+    ? withProof(context, options, job, draft)
+    : draft;
+}
+
+/** Adds the result of `prove` for the rewritten code, or says how to get one. */
+async function withProof(context: CommandContext, options: ChangeOptions, job: Job, draft: Draft): Promise<Draft> {
+  const name = job.nameAfter ?? job.name;
+  const earlier = job.lastProof?.();
+  const proof =
+    earlier !== undefined && wantsCommit(options)
+      ? await findProofAfter(context, earlier, { changes: draft.changes, stage: job.about.stage })
+      : undefined;
+  const description: Description = {
+    ...draft.description,
+    sections(quote) {
+      const section = proof === undefined ? missingProofSection(name, earlier, quote) : proofSection(proof, quote);
+      const sections = draft.description.sections(quote);
+      // It follows the risks that were accepted.
+      return sections.toSpliced(sections.findIndex(({ title }) => title === ANSWERS_TITLE) + 1, 0, section);
+    },
+  };
+  if (proof !== undefined) return { ...draft, description, attached: await uncommittedProofFiles(context.cwd, proof) };
+  const isOnBranch = options.pr === true || options.branch !== undefined;
+  const prove = `compare it with the legacy code${isOnBranch ? ', on its branch' : ''}: ${proveCommand(name)}`;
+  const publish = isOnBranch ? `\n  Then add the result to the pull request: ${publishCommand(name)}` : '';
+  return { ...draft, description, next: `Next: ${prove}${publish}` };
 }
 
 async function refusalOf(context: CommandContext, file: string, prepared: Prepared): Promise<ChangeOutcome> {

@@ -15,13 +15,17 @@ import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
 import { assertSelection, runAll } from './all.js';
 import { parseAnswers, prepareAnswered } from './answers.js';
-import { nameAndOptions, runJob, undoChange } from './change.js';
+import { nameAndOptions, report, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
 import { eventLabel, handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 import { prepareRewriteOnce } from './prepare.js';
+import { findProof, subjectAfter } from './proof.js';
+import { publishProof } from './publish-proof.js';
+import { wantsCommit } from '../git/flags.js';
+import { readProofs } from '../../workspace/proofs.js';
 import { isOneOff } from '../../core/one-off.js';
 
 /** `outboxify rewrite <handler> --to <stage>` and `outboxify rewrite --all` */
@@ -50,10 +54,15 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
             'dual-publish',
           ],
     );
+  const mayHaveProof =
+    wantsCommit(options) && options.integrationEvent !== true && readProofs(context.workspace).length > 0;
+  const known = mayHaveProof ? await analyseProject(context) : null;
+  const published = known === null ? null : await publishProof({ context, analysis: known }, options, handler);
+  if (published !== null) return report(context, options, published);
   if (to === undefined)
     throw new UsageError(`The stage for '${handler}' is missing.`, {
       code: 'stage-missing',
-      hint: "Add '--to dual-publish' or '--to outbox-only'.",
+      hint: `Add '--to dual-publish' or '--to outbox-only'.${wantsCommit(options) ? " To add a proof to a rewrite, first run 'outboxify prove' on its branch." : ''}`,
     });
   if (force?.startsWith('--') === true)
     throw new UsageError(`--force needs a reason, and took '${force}' for it.`, {
@@ -63,7 +72,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const analysis = await analyseProject(context);
+  const analysis = known ?? (await analyseProject(context));
   const finding = findHandler(analysis.result.findings, handler);
   if (options.integrationEvent === true && !isPhp(finding.handler.file))
     throw new UsageError(`'--integration-event' does not apply to '${handler}', which is not a Symfony handler.`, {
@@ -110,6 +119,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   const service = serviceOf(resolveServices(workspace, config), handler.file)?.name ?? '';
   const job: Job = {
     name,
+    nameAfter: subjectAfter(name, to, handler),
     label: name === id ? handler.name : name,
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
@@ -136,6 +146,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
         quote,
       );
     },
+    lastProof: () => findProof({ context, analysis }, handler),
     again(project) {
       const same = project.analysis.result.findings.find((each) => each.id === id);
       return same === undefined ? null : handlerJob(project, same, { ...request, accepted });

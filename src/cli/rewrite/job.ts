@@ -1,5 +1,6 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { OnProgress } from '../../core/progress.js';
+import type { ProofState } from '../../plan/proofs.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import type { UndoSubject } from '../../rewrite/engine/undo-records.js';
 import type { CommandContext } from '../context.js';
@@ -15,6 +16,8 @@ export interface Analysed {
 export interface Job {
   /** As the command line names it. */
   readonly name: string;
+  /** As the command line names it after the rewrite; `name` if missing. */
+  readonly nameAfter?: string;
   /** As people call it. It differs from `name` where that is an id or a line. */
   readonly label: string;
   readonly service: string;
@@ -25,6 +28,8 @@ export interface Job {
   readonly position?: string;
   prepare(onProgress: OnProgress): Promise<Prepared>;
   sections(prepared: Prepared, quote: Quote): readonly Section[];
+  /** Returns the last result of `prove`. Missing for a subscriber. */
+  lastProof?(): ProofState | undefined;
   /** The same rewrite on another branch; null if its handler or subscriber is not there. */
   again(project: Analysed): Job | null;
 }

@@ -4,7 +4,7 @@ import type { TableFacts } from '../../plan/facts.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
-import type { Quote, Section } from '../git/description.js';
+import { quoteMarkup, type Quote, type Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 
 // What a reviewer needs to know about a rewrite, for its commit and its pull request.
@@ -180,15 +180,8 @@ function topicOf(note: string): Topic {
       : 'change';
 }
 
-/** These sentences hold names from the project, so every word that Markdown or a forge would act on is quoted. */
 function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
-  return notes
-    .filter((note) => topicOf(note) === topic)
-    .map((note) =>
-      note.replace(/(?:--answer )?\S+/g, (word) =>
-        /[`*_<>[\]@#&~|\\$!]|:\/\/|^\/|^--answer /.test(word) ? quote(word) : word,
-      ),
-    );
+  return notes.filter((note) => topicOf(note) === topic).map((note) => quoteMarkup(note, quote));
 }
 
 /** What the rewrite has decided without a question. */
@@ -197,10 +190,12 @@ function defaults(prepared: Prepared, quote: Quote): Section {
   return { title: 'Defaults taken', lines };
 }
 
+export const ANSWERS_TITLE = 'Answers given';
+
 function decisions(prepared: Prepared, quote: Quote, force: string | undefined): Section {
   const { answers = {} } = prepared;
   return {
-    title: 'Answers given',
+    title: ANSWERS_TITLE,
     lines: [
       ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
       ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),

@@ -53,9 +53,10 @@ export async function saveDraft(
   options: Parameters<typeof applyChanges>[1],
   draft: Draft,
 ): Promise<Saved> {
-  if (draft.refusal !== null) return { outcome: draft.refusal, notes: [] };
-  const saved = await applyChanges(cwd, options, draft.changes, draft.description);
-  return { ...saved, notes: [...draft.notes, ...saved.notes] };
+  if (draft.refusal !== null) return { outcome: draft.refusal, notes: draft.changes.length === 0 ? draft.notes : [] };
+  const saved = await applyChanges(cwd, { ...options, attached: draft.attached }, draft.changes, draft.description);
+  const next = saved.outcome.outcome === 'written' && draft.next !== undefined ? [draft.next] : [];
+  return { ...saved, notes: [...draft.notes, ...saved.notes, ...next] };
 }
 
 /** Commits a rewrite on a new branch. If it conflicts with another branch or needs its table, it is redone on top of that one. */

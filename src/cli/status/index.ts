@@ -1,5 +1,7 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { evidenceFile } from '../../workspace/evidence.js';
+import { findUnreadableProofs } from '../../workspace/proofs.js';
+import { printable } from '../../report/text.js';
 import { openContext } from '../context.js';
 import { noteNotRead, readProject } from '../facts.js';
 import { liveFigures } from '../figures.js';
@@ -23,6 +25,10 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
   const facts = { ...known, evidence };
   const progress = await readProgress(context, { analysis, facts });
   const { out } = context;
+  for (const file of findUnreadableProofs(context.workspace))
+    out.note(
+      `'${printable(file)}' is not a proof that this version can read. Delete it and run 'outboxify prove' again.`,
+    );
   if (options.format === 'json') {
     out.print(JSON.stringify(toJsonStatus(progress), null, 2));
     return exitCode.ok;

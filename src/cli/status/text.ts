@@ -14,6 +14,8 @@ import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextSteps, nextTarget, type Progress } from '../../plan/next.js';
+import { proofSentence } from '../../plan/proof-text.js';
+import type { ProofState } from '../../plan/proofs.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
@@ -167,7 +169,9 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
   const lines = handlers.map((handler) => {
     const open = nextGates(handler, { handlers, ...facts }).filter(({ reasons }) => reasons.length > 0);
     const gate = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
-    return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}`;
+    const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
+    const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
+    return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
 }
@@ -232,6 +236,7 @@ export function toJsonStatus(progress: Progress): object {
       kind: handler.kind,
       events: handler.events,
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
+      proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
     })),
     next: nextSteps(progress).map(({ id, title, targets }) => ({
@@ -240,4 +245,10 @@ export function toJsonStatus(progress: Progress): object {
       commands: targets.map(commandLine),
     })),
   };
+}
+
+function toJsonProof(proof: ProofState | undefined): object | undefined {
+  if (proof === undefined) return undefined;
+  const { verdict, isOutdated, summary, observed, command, recordedAt } = proof;
+  return { verdict, outdated: isOutdated, summary, observed, command, recordedAt };
 }
