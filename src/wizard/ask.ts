@@ -20,6 +20,10 @@ export const terminalAsker: Asker = {
     ]);
     return answer;
   },
+  async text(message) {
+    const { answer } = await inquirer.prompt<{ answer: string }>([{ type: 'input', name: 'answer', message }]);
+    return answer.trim();
+  },
   async secret(message) {
     const { answer } = await inquirer.prompt<{ answer: string }>([
       { type: 'password', name: 'answer', message, mask: '*' },

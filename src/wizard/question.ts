@@ -18,6 +18,8 @@ export interface Choice {
 export interface Asker {
   /** Returns the value of a choice. */
   choose(question: Question): Promise<string>;
+  /** Empty: no answer. */
+  text(message: string): Promise<string>;
   /** What is typed is not shown. Empty: no answer. */
   secret(message: string): Promise<string>;
 }

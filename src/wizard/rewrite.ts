@@ -1,6 +1,7 @@
 import type { Question, RiskList } from '../core/outcome.js';
 import { printable, type TextStyle } from '../report/text.js';
 import { answersAccepting, isRisk, listRisks, riskLines } from '../rewrite/engine/risks.js';
+import { PROVE, proveRewrite } from './prove.js';
 import { chooseSaving, runAndSave } from './saving.js';
 import { listSome } from './screens.js';
 import type { ProjectView, Proposal, Rewrite, Saving, Session } from './session.js';
@@ -16,7 +17,7 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
     const questions = proposal.questions.filter((each) => !isRisk(each));
     const risks = questions.length === 0 ? listRisks(proposal.questions) : undefined;
     if (risks !== undefined) {
-      if (!(await askToAccept(session, risks))) return showRefusal(session, proposal);
+      if (!(await askToAccept(session, risks, proposal))) return showRefusal(session, proposal);
       Object.assign(answers, answersAccepting(risks));
     }
     for (const question of questions) {
@@ -35,9 +36,17 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   if (uncommitted.length > 0)
     print(style.yellow(`To commit this change, first commit the files that it needs: ${listSome(uncommitted)}`));
   const offered: readonly Saving[] = uncommitted.length > 0 ? ['write'] : ['pr', 'branch', 'commit', 'write'];
-  const saving = await chooseSaving(session, { message: 'Keep this change?', offered });
+  const flags = Object.entries(answers).flatMap(([id, value]) => ['--answer', `${id}=${value}`]);
+  const { nameToProve: name = '' } = proposal;
+  const question = { message: 'Keep this change?', offered, others: name === '' ? [] : [PROVE] };
+  let saving = await chooseSaving(session, question);
+  let isProved: boolean | null = null;
+  while (saving === PROVE.value) {
+    isProved = (await proveRewrite(session, { name, args: [...target.args, ...flags] })) ?? isProved;
+    saving = await chooseSaving(session, { ...question, isDoubtful: isProved === false });
+  }
   if (saving === null) return;
-  const args = [...target.args, ...Object.entries(answers).flatMap(([id, value]) => ['--answer', `${id}=${value}`])];
+  const args = [...target.args, ...flags];
   await runAndSave(session, {
     title: `${step === 'inbox' ? 'Inbox' : `Rewrite to ${step}`} of ${target.label}`,
     args,
@@ -57,9 +66,9 @@ async function ask({ asker, print }: Session, { text, choices, recommended }: Qu
   return choices[Number(answer)]?.value ?? null;
 }
 
-async function askToAccept({ asker, print }: Session, risks: RiskList): Promise<boolean> {
+async function askToAccept({ asker, print }: Session, risks: RiskList, { observed = [] }: Proposal): Promise<boolean> {
   const isOne = risks.items.length === 1;
-  print(['', isOne ? 'Risk:' : 'Risks, worst first:', ...riskLines(risks).map(printable)].join('\n'));
+  print(['', isOne ? 'Risk:' : 'Risks, worst first:', ...[...riskLines(risks), ...observed].map(printable)].join('\n'));
   const answer = await asker.choose({
     message: isOne ? 'Accept this risk?' : 'Accept these risks?',
     choices: [

@@ -9,19 +9,29 @@ const CHOICES: Readonly<Record<Saving, (branch: string) => Omit<Choice, 'value'>
   write: () => ({ label: 'Only write the files', about: 'You commit them yourself.' }),
 };
 
+interface SavingQuestion<Other> {
+  readonly message: string;
+  readonly offered: readonly Saving[];
+  /** Further choices, after the ways of saving. */
+  readonly others?: readonly (Choice & { readonly value: Other })[];
+  /** Makes "Not now" the default. */
+  readonly isDoubtful?: boolean;
+}
+
 /** Asks how to keep a change. Null: the person does not want it now. */
-export async function chooseSaving(
+export async function chooseSaving<Other extends string = never>(
   { asker, git }: Session,
-  { message, offered }: { readonly message: string; readonly offered: readonly Saving[] },
-): Promise<Saving | null> {
+  { message, offered, others = [], isDoubtful = false }: SavingQuestion<Other>,
+): Promise<Saving | Other | null> {
   const branch = (await git?.branch()) ?? null;
   // Without a branch there is nowhere to return to.
   const possible = offered.filter(
     (each) => each === 'write' || (git !== null && (branch !== null || each === 'commit')),
   );
-  const choices = possible.map((value) => ({ value, ...CHOICES[value](branch ?? 'HEAD') }));
-  const answer = await asker.choose({ message, choices: [...choices, { value: 'skip', label: 'Not now' }] });
-  return possible.find((each) => each === answer) ?? null;
+  const choices = [...possible.map((value) => ({ value, ...CHOICES[value](branch ?? 'HEAD') })), ...others];
+  const skip = { value: 'skip', label: 'Not now' };
+  const answer = await asker.choose({ message, choices: isDoubtful ? [skip, ...choices] : [...choices, skip] });
+  return choices.find(({ value }) => value === answer)?.value ?? null;
 }
 
 /** Returns a command with the flag for a way of saving in place of `--write`. */

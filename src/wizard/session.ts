@@ -14,6 +14,8 @@ export interface Session {
   read(): Promise<ProjectView>;
   /** Runs a command line, without the program's name. Returns whether it succeeded; it prints its own errors. */
   run(args: readonly string[]): Promise<boolean>;
+  /** Runs `args` on the files that the command `change` writes, and then takes those back. Returns whether both succeeded. */
+  runOnTrial(change: readonly string[], args: readonly string[]): Promise<boolean>;
   /** Runs several commands as one change, and prints a summary of it. Returns the titles of the tasks that are kept. */
   runSetUp(request: SetUpRequest): Promise<readonly string[]>;
   /** Flags that every command gets, such as `--cwd`. */
@@ -85,5 +87,9 @@ export interface Proposal {
   readonly notes: readonly string[];
   readonly reasons: readonly Reason[];
   readonly questions: readonly RewriteQuestion[];
+  /** How `prove` names the rewritten handler. Missing if it has no scope. */
+  readonly nameToProve?: string | undefined;
+  /** What an earlier run of `prove` saw. */
+  readonly observed?: readonly string[];
   readonly snippet: string | null;
 }

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createRepository, valueOf } from '../cli/repository.js';
@@ -8,9 +8,11 @@ import { orderProject, safeProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
-import { service } from './service.js';
+import { query } from '../release/fixture.js';
+import { freshDatabase, service } from './service.js';
 
 const postgres = await service('postgres');
+const proofDatabase = await freshDatabase();
 
 if (!hasTerminal && process.env['CI'] === 'true') throw new Error("the wizard's tests need 'script' of util-linux");
 if (!hasTerminal) console.warn("\nSKIPPED: the wizard on a terminal; these tests need 'script' of util-linux.\n");
@@ -44,6 +46,24 @@ const refused = withBody([
   '    setTimeout(() => this.orders.delete(order.id), 5000);',
   '    await this.orders.save(order);',
 ]);
+
+const provable = {
+  '.gitignore': 'node_modules\n',
+  'package.json': JSON.stringify({ name: 'orders', dependencies: { pg: '^8.0.0', ioredis: '^5.0.0' } }),
+  'src/orders.js': `const { Pool } = require('pg');
+const Redis = require('ioredis');
+const pool = new Pool({ connectionString: process.env.DATABASE_URL, allowExitOnIdle: true });
+const redis = new Redis({ lazyConnect: true });
+
+exports.place = async function place(id) {
+  await pool.query('INSERT INTO orders (id) VALUES ($1)', [id]);
+  await redis.publish('order.placed', JSON.stringify({ id }));
+};
+`,
+  'test/run.js': `require('ioredis').prototype.sendCommand = async () => 1;
+require('../src/orders').place(1);
+`,
+};
 
 describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test('leads from the first scan to a pull request, and resumes there', async () => {
@@ -252,6 +272,39 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(await terminal.done).toBe(0);
     expect(Object.values(JSON.parse(git(root, 'show', 'HEAD:outboxify.json')).answers)).toEqual(['after']);
   }, 180_000);
+
+  test.skipIf(!proofDatabase.available)(
+    'proves a rewrite before its pull request, and keeps nothing of a failed try',
+    async () => {
+      const root = temporaryProject(provable);
+      symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'));
+      for (const args of [
+        ['init'],
+        ['migration', 'outbox', '--tool', 'sql', '--write'],
+        ['check', '--update-baseline'],
+      ])
+        expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
+      const { env, calls } = createRepository(root);
+      const migration = git(root, 'grep', '--files-with-matches', 'CREATE TABLE', '--', '*.sql');
+      await query(proofDatabase.url, `CREATE TABLE orders (id int); ${read(root, migration)}`);
+      const terminal = onTerminal([], root, { ...env, DATABASE_URL: proofDatabase.url, TMPDIR: temporaryProject({}) });
+      await terminal.choose('What next?', 'Rewrite to dual-publish');
+      for (const command of ['false', 'node test/run.js']) {
+        await terminal.choose('Keep this change?', 'Prove it');
+        await terminal.until('Which command');
+        expect(git(root, 'status', '--porcelain')).toBe('');
+        terminal.type(command + keys.enter);
+      }
+      await terminal.choose('Keep this change?', 'Open a pull request');
+      expect(await terminal.done).toBe(0);
+      expect(terminal.shown()).toContain('❯ Not now');
+      expect(valueOf(calls()[0], '--body'), terminal.shown()).toContain(
+        '`place`: proved (1 call by `node test/run.js`',
+      );
+      expect(git(root, 'status', '--porcelain')).toBe('');
+    },
+    180_000,
+  );
 
   test('shows the reasons and the snippet for a refused handler', async () => {
     const terminal = onTerminal([], await prepared(refused));

@@ -23,10 +23,12 @@ test.each([
     patch: '',
     newFiles: [],
     notes: [],
+    observed: ['Observed: 3 ms'],
     snippet: null,
   }));
   const session = { asker: { choose }, print: vi.fn(), git: null };
   await proposeRewrite(session as never, { describe: () => '', prepare } as never, { step: 'dual-publish' } as never);
   expect(choose.mock.calls[1][0].message).toBe('Accept these risks?');
+  expect(session.print).toHaveBeenCalledWith(expect.stringMatching(/Risks[^]*Observed: 3 ms/));
   expect(prepare.mock.lastCall[2]).toEqual(expected);
 });

@@ -11,6 +11,7 @@ import { withEmbedding, type Embedding } from '../embedding.js';
 import { reportError } from '../errors.js';
 import { saveChanges } from '../git/save.js';
 import { runCommandLine } from '../main.js';
+import { withInterrupt } from '../rewrite/stack.js';
 import { describeSetUp, summariseSetUp, type SetUp } from './set-up-description.js';
 
 /** Runs a command line, and returns whether it succeeded. */
@@ -51,14 +52,35 @@ export async function runSetUp(open: () => Promise<CommandContext>, request: Set
     };
   } finally {
     // Each command needs the files of the one before. The commit starts afresh, to see which files the user had changed.
-    if (request.saving !== 'write')
-      diskSink(context.cwd).apply(
-        [...written.changes.values()].map(({ file, before, after }) => ({ file, before: after, after: before })),
-      );
+    if (request.saving !== 'write') takeBack(context.cwd, written);
   }
   if (setUp.changes.length === 0) return [];
   context.out.print(`\n${summariseSetUp(setUp)}`);
   return request.saving === 'write' || (await commitSetUp(context, request, setUp)) ? setUp.titles : [];
+}
+
+/** Runs `args` on the files that the command `change` writes, and takes those back, also after Ctrl-C. */
+export function runOnTrial(
+  context: CommandContext,
+  change: readonly string[],
+  args: readonly string[],
+): Promise<boolean> {
+  const written: Written = { titles: [], changes: new Map(), notes: new Set() };
+  return withInterrupt(async (signal) => {
+    try {
+      await runTask(context, { title: 'change', args: change }, written);
+      if (signal.aborted) throw new CancelledError();
+      if (written.titles.length === 0) return false;
+      context.out.print(context.out.style.dim(`$ ${commandLine({ args })}`));
+      return await runCommand(args);
+    } finally {
+      takeBack(context.cwd, written);
+    }
+  });
+}
+
+function takeBack(cwd: string, { changes }: Written): void {
+  diskSink(cwd).apply([...changes.values()].map(({ file, before, after }) => ({ file, before: after, after: before })));
 }
 
 /** A command's own output is shown only if it fails. */

@@ -27,14 +27,19 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     sayNext(options, { out, steps, flags });
     return exitCode.ok;
   }
-  const [{ terminalAsker }, { openRepository }, { readView }, { runCommand, runSetUp }, { keepingAnalyses }] =
-    await Promise.all([
-      import('../../wizard/ask.js'),
-      import('./repository.js'),
-      import('./view.js'),
-      import('./commands.js'),
-      import('../../analysis/recent.js'),
-    ]);
+  const [
+    { terminalAsker },
+    { openRepository },
+    { readView },
+    { runCommand, runOnTrial, runSetUp },
+    { keepingAnalyses },
+  ] = await Promise.all([
+    import('../../wizard/ask.js'),
+    import('./repository.js'),
+    import('./view.js'),
+    import('./commands.js'),
+    import('../../analysis/recent.js'),
+  ]);
   const session: Session = {
     asker: terminalAsker,
     style: out.style,
@@ -42,6 +47,7 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     // Opened anew each time: the command before may have changed the files.
     read: async () => readView(await openContext(options)),
     run: runCommand,
+    runOnTrial: (change, args) => runOnTrial(context, change, args),
     runSetUp: (request) => runSetUp(() => openContext(options), request),
     flags,
     git: await openRepository(context),

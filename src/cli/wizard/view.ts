@@ -22,6 +22,8 @@ import { withMigrationFlags } from '../rewrite/missing-table.js';
 import { findPendingBranches, type PendingRewrite } from '../git/pending.js';
 import { previewsOf } from '../previews.js';
 import { progressPrinter } from '../progress-line.js';
+import { observedLines } from '../../plan/proof-text.js';
+import { isProvable, subjectAfter } from '../rewrite/proof.js';
 import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
 
 /** Reads what the wizard shows and offers. */
@@ -60,7 +62,13 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
       const subject = subjectOf(facts, step, target);
       out.progress('Preparing and checking the change…');
       const prepared = await prepare(context, project, { step, subject, answers }).finally(() => out.progress(null));
-      return { ...(await toProposal(context, subject.file, prepared)), needs: needsOf(facts, subject, prepared) };
+      return {
+        ...(await toProposal(context, subject.file, prepared)),
+        needs: needsOf(facts, subject, prepared),
+        nameToProve:
+          step !== 'inbox' && isProvable(prepared.changes, step) ? subjectAfter(target.name, step, subject) : undefined,
+        observed: 'findings' in subject ? observedLines(facts.proofs?.get(subject)) : [],
+      };
     },
     missingUrl: (name) => {
       const service = facts.services.find(({ config }) => config.name === name)?.config;
