@@ -197,6 +197,26 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(records.map(({ messages }) => messages[0]?.isStored)).toEqual([false, true]);
     });
 
+    it('let a transaction commit whose row cannot be read', async () => {
+      await trace(`$this->outbox->storeOnly([], function () {
+        ${place('storeOnly')}
+        $this->em->getConnection()->executeStatement('SET LOCAL search_path = nowhere');
+      });`);
+      expect(await shop.purchases()).toEqual([1]);
+    });
+
+    it.each(['on', 'off'])('record the writes of a caller around a scope that has none: %s', async (OUTBOX_SCOPES) => {
+      const code = `$this->em->wrapInTransaction(function () {
+        $this->em->getConnection()->executeStatement('DELETE FROM purchase');
+        $this->em->persist(new Purchase(1));
+        $this->outbox->dualPublish([OrderPlaced::class], fn () => $this->send(new OrderPlaced(1)));
+      });
+      $this->save(2);`;
+      expect(await trace(code, { OUTBOX_SCOPES })).toMatchObject([
+        { statements: [{ text: 'DELETE FROM purchase' }, { isWrite: true }] },
+      ]);
+    });
+
     it('record a message that Messenger holds until the scope has ended', async () => {
       const code = `$this->send(new Call(fn () => $this->outbox->dualPublish(
         [OrderPlaced::class],

@@ -42,7 +42,10 @@ class Outbox implements OutboxInterface
         private ?WrittenEntities $written = null,
         private ?ScopeSwitch $switch = null,
         private ?RowCheck $rowCheck = null,
-    ) {}
+    ) {
+        // In a caller's transaction, a handler may write before its scope begins.
+        $scopes->tracer->watchConnection();
+    }
 
     /** @param StampInterface[] $stamps */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope

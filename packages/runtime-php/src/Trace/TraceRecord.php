@@ -44,6 +44,11 @@ final class TraceRecord
         $this->beganAt = $isOpen && !$this->isOff ? \hrtime(true) : null;
     }
 
+    public function hasWritten(): bool
+    {
+        return \in_array(true, array_column($this->statements, 'isWrite'), true);
+    }
+
     public function toArray(): array
     {
         return [

@@ -32,6 +32,12 @@ final class Tracer
 
     private bool $isFlushing = false;
 
+    /** @var list<TraceRecord> ended without a write, in a caller's transaction, whose writes count as theirs */
+    private array $joined = [];
+
+    /** @var array<string, array> the writes of the open transaction, by their text */
+    private array $writes = [];
+
     /** @var \WeakMap<object, true> */
     private \WeakMap $connections;
 
@@ -45,6 +51,15 @@ final class Tracer
     {
         $this->folder = TraceFolder::fromEnvironment($logger);
         [$this->connections, $this->rowChecks, $this->dispatchedIn] = [new \WeakMap(), new \WeakMap(), new \WeakMap()];
+    }
+
+    public function watchConnection(): void
+    {
+        $connection = null === $this->folder ? null : $this->entityManager?->getConnection();
+        if (null !== $connection && !isset($this->connections[$connection])) {
+            $this->connections[$connection] = true;
+            StatementLogger::attach($connection, fn(string $sql) => $this->beforeStatement($sql));
+        }
     }
 
     /** @param class-string[] $events */
@@ -68,16 +83,20 @@ final class Tracer
             $this->readRows(array_filter($record->messages, static fn($each): bool => $each->fields['isStored']));
             $record->hasEnded = true;
             $this->folder->write($record->toArray());
+            if (!$record->hasWritten() && $this->isInCallersTransaction()) {
+                $this->joined[] = $record;
+            }
         }
     }
 
     public function untraced(callable $work): mixed
     {
-        [$before, $this->open, $this->isFlushing] = [[$this->open, $this->isFlushing], [], false];
+        $before = [$this->open, $this->writes, $this->isFlushing];
+        [$this->open, $this->writes, $this->isFlushing] = [[], [], false];
         try {
             return $work();
         } finally {
-            [$this->open, $this->isFlushing] = $before;
+            [$this->open, $this->writes, $this->isFlushing] = $before;
         }
     }
 
@@ -180,26 +199,15 @@ final class Tracer
         return null !== $message->checkRow && $this->folder->dropsSendsOf(end($message->records)->site);
     }
 
-    private function watchConnection(): void
-    {
-        $connection = $this->entityManager?->getConnection();
-        if (null !== $connection && !isset($this->connections[$connection])) {
-            $this->connections[$connection] = true;
-            StatementLogger::attach($connection, fn(string $sql) => $this->beforeStatement($sql));
-        }
-    }
-
     private function beforeStatement(string $sql): void
     {
         if (\in_array($sql, ['BEGIN', 'COMMIT', 'ROLLBACK'], true)) {
             foreach ($this->open as $record) {
                 $record->noteTransaction('BEGIN' === $sql);
             }
-            // Nothing may follow a caller's commit, so the rows are read now, and again at a send or a scope's end.
-            [$messages, $this->uncommitted] = [$this->uncommitted, []];
-            $this->readRows('COMMIT' === $sql ? $messages : []);
+            $this->endTransaction('COMMIT' === $sql);
         }
-        $isWatched = [] !== $this->open || $this->isFlushing;
+        $isWatched = [] !== $this->open || $this->isFlushing || $this->isInTransaction();
         if (!$isWatched || 1 === preg_match(self::CONTROL, $sql) || CallStack::isInStorage()) {
             return;
         }
@@ -211,6 +219,49 @@ final class Tracer
         }
         if ($this->isFlushing) {
             $this->flushed[] = $statement;
+        }
+        if ($statement['isWrite']) {
+            $this->writes[$text] ??= $statement;
+        }
+    }
+
+    /** The transaction of an outer scope or a held flush does not count, since it is absent while scopes are off. */
+    private function isInCallersTransaction(): bool
+    {
+        return [] === $this->open && $this->isInTransaction() && !CallStack::isInPostFlush();
+    }
+
+    private function isInTransaction(): bool
+    {
+        return true === $this->entityManager?->getConnection()?->isTransactionActive();
+    }
+
+    private function endTransaction(bool $commits): void
+    {
+        if ($commits) {
+            // Nothing may follow a caller's commit, so the rows are read now, and again at a send or a scope's end.
+            $this->readRows($this->uncommitted);
+            foreach ($this->joined as $record) {
+                array_push($record->statements, ...array_values($this->writes));
+                $this->folder->write($record->toArray());
+            }
+        }
+        [$this->uncommitted, $this->joined, $this->writes] = [[], [], []];
+    }
+
+    /** On PostgreSQL, a read that fails without a savepoint would abort the application's transaction. */
+    private function readRow(\Closure $check): string
+    {
+        if (!$this->isInTransaction()) {
+            return $this->untraced($check);
+        }
+        $connection = $this->entityManager->getConnection();
+        $connection->createSavepoint('outbox_trace');
+        try {
+            return $this->untraced($check);
+        } finally {
+            $connection->rollbackSavepoint('outbox_trace');
+            $connection->releaseSavepoint('outbox_trace');
         }
     }
 
@@ -225,7 +276,7 @@ final class Tracer
         $changed = [];
         foreach ($messages as $message) {
             try {
-                $row = null === $message->checkRow ? null : $this->untraced($message->checkRow);
+                $row = null === $message->checkRow ? null : $this->readRow($message->checkRow);
             } catch (\Throwable) {
                 $row = 'unreadable';
             }
