@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ScanResult } from '../../src/index.js';
@@ -53,6 +53,13 @@ describe.each([
       await runOk(project, ['inbox', `${subscriber}.__invoke`, '--undo', '--write']);
     for (const [file, original] of readOriginals(release)) expect(readText(project, file), file).toBe(original);
   });
+});
+
+it('updates the Symfony run time of 0.3.0 when migration adds a class that needs a newer one', async () => {
+  const project = copyProject({ release: thirdSymfonyRelease });
+  rmSync(path.join(project, 'src/Outbox/Runtime/Outbox.php'));
+  await runOk(project, ['migration', 'outbox', '--write']);
+  expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 
 describe('the move of a Symfony run time', () => {

@@ -6,6 +6,8 @@ import { chain, withChanges } from '../../workspace/changes.js';
 import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
 import { findFilesBelow } from '../legacy/api-level.js';
+import { classFile, readClass, type Placed } from '../symfony/layout.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 /** The changes of `migration`, and the record of the generated code after them. */
 export interface CodeChanges {
@@ -16,14 +18,15 @@ export interface CodeChanges {
   readonly reasons: readonly Reason[];
 }
 
-/** Where the changes add `withOutbox` to generated code that exists, merges that code with today's templates, as `update` does. */
+/** Where the changes add `withOutbox`, or a PHP class that traces, to generated code that exists, merges that code with today's templates, as `update` does. */
 export async function withExistingCode(
   { workspace, config, service }: MigrationRequest,
   changes: readonly Change[],
   generated: GeneratedCode | null,
 ): Promise<CodeChanges> {
   const changed = withChanges(workspace, changes);
-  if (generated === null || hasScope(workspace, service) || !hasScope(changed, service))
+  const addsScope = !hasScope(workspace, service) && hasScope(changed, service);
+  if (generated === null || !(addsScope || lacksTracer(changed, service)))
     return { changes, generated, refusals: [], reasons: [] };
   const update =
     readGenerated(workspace, service) === null
@@ -35,5 +38,16 @@ export async function withExistingCode(
     code: 'older-code',
     message: `'${file}' is too old for the column 'delivery', and outboxify cannot merge it with its template. Move it away, run ${file.includes('/relay/rows.') ? "this again and then 'outboxify relay --write'" : 'this again'}, and copy your edits into the new file.`,
   }));
+  if (lacksTracer(updated, service))
+    refusals.push({
+      code: 'older-code',
+      message: `'${classFile(service, 'Scope/Scopes.php')}' is too old for the new classes. Run 'outboxify update --write', then this again.`,
+    });
   return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons: update.reasons };
+}
+
+/** Whether a PHP class uses the tracer of `Scopes`, which releases up to 0.3 do not have. */
+function lacksTracer(workspace: Workspace, service: Placed): boolean {
+  const traces = (name: string): boolean => readClass(workspace, service, name)?.includes('->tracer') === true;
+  return ['Outbox.php', 'Doctrine/FlushTransaction.php'].some(traces) && !traces('Scope/Scopes.php');
 }

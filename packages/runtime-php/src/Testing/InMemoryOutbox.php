@@ -95,7 +95,10 @@ final class InMemoryOutbox implements OutboxInterface
     /** The record tells `outboxify prove` that the handler ran against mocks. */
     private static function run(array $messageClasses, callable $work): mixed
     {
-        return (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work);
+        // A rewrite may add this class to a run time of an earlier release.
+        return class_exists(Tracer::class)
+            ? (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work)
+            : $work();
     }
 
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */
