@@ -52,7 +52,8 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
   const offAgain = passes.some(({ kind }) => kind === 'off-again') ? callsIn('off-again') : null;
   const failure = findFailure(passes);
   let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, evidence);
-  if (off.length === 0 && subject.isExplicit) judgement = notProved('the explicit form has no scope to switch off');
+  if (off.length === 0 && subject.isExplicit)
+    judgement = notProved("the explicit form has no scope to switch off; undo it, and rewrite with '--form captured'");
   // A handler that the failing command never got to is not the cause.
   else if (
     failure !== undefined &&
