@@ -8,7 +8,13 @@ import { withoutLintHeader } from './lint-header.js';
  */
 export function isSameCode(file: string, one: string, other: string): boolean {
   const [a, b] = [withoutLintHeader(withLf(one)), withoutLintHeader(withLf(other))];
-  return a === b || (/\.[jt]s$/.test(file) && tokensOf(a).join('\n') === tokensOf(b).join('\n'));
+  if (a === b) return true;
+  return /\.[jt]s$/.test(file) && lettersOf(a) === lettersOf(b) && tokensOf(a).join('\n') === tokensOf(b).join('\n');
+}
+
+/** Formatters keep letters and digits. Nearly every edit changes some, and is then seen without parsing. */
+function lettersOf(text: string): string {
+  return text.replace(/\W+/g, '');
 }
 
 /** Whether a text is the one that the record of generated code has, as a text or as its checksum. */
@@ -23,24 +29,26 @@ export function withLf(text: string): string {
 /** The tokens, with the comments before them, and between `<` and `>` what belongs together: brackets that group something else are seen by that. */
 function tokensOf(text: string): readonly string[] {
   const source = ts.createSourceFile('file.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
-  const read = (node: ts.Node): readonly string[] => {
+  const tokens: string[] = [];
+  const read = (node: ts.Node): void => {
     const children = node.getChildren(source).filter((child) => !ts.isJSDoc(child)); // it is in the white space before a token as well
+    if (ts.isParenthesizedExpression(node) || node.kind === ts.SyntaxKind.SyntaxList) return children.forEach(read);
     if (children.length > 0) {
-      const tokens = children.flatMap(read);
-      return ts.isParenthesizedExpression(node) || node.kind === ts.SyntaxKind.SyntaxList
-        ? tokens
-        : ['<', ...tokens, '>'];
+      tokens.push('<');
+      children.forEach(read);
+      tokens.push('>');
+      return;
     }
-    if (node.kind === ts.SyntaxKind.SyntaxList) return [];
     const comment = text.slice(node.getFullStart(), node.getStart(source)).replace(/\s+/g, ' ').trim();
     const token = isSpare(node, source)
       ? ''
       : ts.isStringLiteral(node)
         ? JSON.stringify(node.text)
         : node.getText(source);
-    return [comment, token].filter((part) => part !== '');
+    tokens.push(...[comment, token].filter((part) => part !== ''));
   };
-  return read(source);
+  read(source);
+  return tokens;
 }
 
 /** What a formatter may add and take away. */
