@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import type * as Common from '@ts-morph/common';
+import { oncePerText } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { globalTypePackages } from './global-types.js';
 
@@ -35,9 +36,10 @@ export function programOf(texts: ReadonlyMap<string, string>, options: ts.Compil
     readFile,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
     fileExists: (file) => inMemory.has(path.resolve(file)) || ts.sys.fileExists(file),
-    directoryExists: (folder) =>
-      ts.sys.directoryExists(folder) ||
-      [...texts.keys()].some((file) => file.startsWith(path.resolve(folder) + path.sep)),
+    directoryExists: oncePerText((folder) => {
+      const prefix = path.resolve(folder) + path.sep;
+      return ts.sys.directoryExists(folder) || [...texts.keys()].some((file) => file.startsWith(prefix));
+    }),
     getDefaultLibLocation: () => libFolderInMemoryPath,
     getDefaultLibFileName: () => `${libFolderInMemoryPath}/${ts.getDefaultLibFileName(options)}`,
     getSourceFile(file, how) {

@@ -5,6 +5,7 @@ import { parse } from './edits.js';
 
 /** Names of the functions and methods that a file calls less often after a change. What they are called on may change, and so may their order. */
 export function lostCalls({ file, before, after }: Change): readonly string[] {
+  if (before === null) return [];
   const counts = new Map<string, number>();
   const add = (text: string | null, step: number): void =>
     walk(parse(file, text ?? ''), (node) => {

@@ -73,7 +73,7 @@ function folderOf(
 }
 
 const writeCall =
-  /(\w+)(?:\s*\.\s*(?:manager|getRepository\([^()]*\)|createQueryBuilder\([^()]*\)))*\s*\.\s*(?:save|insert|update|upsert|delete|remove|softDelete|softRemove|increment|decrement|transaction)\s*[(<]/g;
+  /\b(\w+)(?:\s*\.\s*(?:manager|getRepository\([^()]*\)|createQueryBuilder\([^()]*\)))*\s*\.\s*(?:save|insert|update|upsert|delete|remove|softDelete|softRemove|increment|decrement|transaction)\s*[(<]/g;
 
 /** Returns the data sources that the code below `root` writes to, by a textual look at the receivers of write calls. */
 export function findWritten(
