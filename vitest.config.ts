@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { defineConfig, type Plugin } from 'vitest/config';
-import { v8Flags as execArgv } from './scripts/v8-flags.mjs';
+import { compilerFlags, v8Flags } from './scripts/v8-flags.mjs';
 import { SlowestFirst } from './test/slowest-first.js';
 
 const keeper = 'test/services/setup.ts';
@@ -18,9 +18,12 @@ const fromBuild: Plugin = {
   enforce: 'pre',
   resolveId(specifier, importer) {
     if (specifier === 'typescript') return path.join(root, 'test/typescript.mjs');
-    if (importer === undefined || !specifier.startsWith('.') || !path.relative(root, importer).startsWith('test')) return null;
+    if (importer === undefined || !specifier.startsWith('.') || !path.relative(root, importer).startsWith('test'))
+      return null;
     const built = path.join(root, 'dist', path.relative(root, path.resolve(path.dirname(importer), specifier)));
-    return built.endsWith('.js') && existsSync(built) && !readFileSync(importer, 'utf8').includes('vi.mock(') ? built : null;
+    return built.endsWith('.js') && existsSync(built) && !readFileSync(importer, 'utf8').includes('vi.mock(')
+      ? built
+      : null;
   },
 };
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
@@ -40,7 +43,7 @@ export default defineConfig({
         test: {
           name: 'core',
           server,
-          execArgv,
+          execArgv: v8Flags,
           isolate: false,
           setupFiles: ['test/fresh-modules.ts', 'test/no-fsync.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
@@ -58,7 +61,8 @@ export default defineConfig({
         test: {
           name,
           server,
-          execArgv,
+          // Each file gets a process of its own, which lives about as long as a run of the compiler.
+          execArgv: compilerFlags,
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },

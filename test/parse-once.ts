@@ -1,15 +1,16 @@
+import { phpFrontend } from '../src/frontends/php/index.js';
 import { typescriptFrontend } from '../src/frontends/typescript/index.js';
-import type { Reading } from '../src/ir/frontend.js';
+import type { Frontend, Reading } from '../src/ir/frontend.js';
+import { toJson } from '../src/ir/readings.js';
 
-// Most of a test's project is generated code, and every analysis would parse it again. Once this module is imported, the
-// process parses each such text once. Every analysis gets its own copy of the facts, as it does from the cache on disk.
+// Most of a test's project stays the same, and every analysis would parse it again. Once this module is imported, the
+// process parses each generated script and PHP file once. Every analysis gets its own copy of the facts, as it does from the cache on disk.
 
-const { read } = typescriptFrontend;
 const factsByText = new Map<string, string>();
 const MOST_TEXTS = 2_000;
 
-function readOnce(file: string, text: string): Reading {
-  if (!/(?:^|\/)outbox\//.test(file)) return read(file, text);
+function readCached(read: Frontend['read'], file: string, text: string): Reading {
+  if (!/(?:^|\/)outbox\/|\.php$/.test(file)) return read(file, text);
   const key = `${file}\0${text}`;
   const known = factsByText.get(key);
   if (known !== undefined) {
@@ -19,9 +20,14 @@ function readOnce(file: string, text: string): Reading {
   }
   const reading = read(file, text);
   if (factsByText.size >= MOST_TEXTS) factsByText.clear();
-  if ('facts' in reading) factsByText.set(key, JSON.stringify(reading));
+  const json = 'facts' in reading ? toJson(reading) : null;
+  if (json !== null) factsByText.set(key, json);
   return reading;
 }
 
 // A shared worker loads this module for each test file, and the build only once.
-if (read.name !== readOnce.name) Object.assign(typescriptFrontend, { read: readOnce });
+for (const frontend of [typescriptFrontend, phpFrontend]) {
+  const { read } = frontend;
+  const readOnce = (file: string, text: string): Reading => readCached(read, file, text);
+  if (read.name !== readOnce.name) Object.assign(frontend, { read: readOnce });
+}

@@ -63,7 +63,10 @@ it.skipIf(update)('the expected results pass the type check of a rewrite', { tim
   const control = { file: 'src/mistake.ts', before: '', after };
   const folder = temporaryProject(files);
   symlinkSync(path.join(root, 'node_modules'), path.join(folder, 'node_modules'), 'junction');
-  expect(checkTypes(openWorkspace(folder, defaultConfig), [control, ...changes], '.')).toEqual({
+  const workspace = openWorkspace(folder, defaultConfig);
+  expect(checkTypes(workspace, changes, '.')).toEqual({ errors: [], reserved: [] });
+  // The mistake is checked apart, because an error makes the check compile all inputs too.
+  expect(checkTypes(workspace, [control], '.')).toEqual({
     errors: [expect.stringContaining(control.file)],
     reserved: [],
   });

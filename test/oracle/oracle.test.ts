@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { isLong } from '../repetitions.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
 import { all, type Program } from './grammar.js';
@@ -11,13 +12,20 @@ const timeout = 600_000;
 
 describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   it("finds no difference in the tool's rewrites", async () => {
+    const rounds = isLong() ? 5 : 2;
     const reports = [
-      await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: programsFrom(1, 40) }),
-      await runBatch({ ...onPostgres, by: 'tool', orm: 'knex', programs: programsFrom(41, 15) }),
-      await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: programsFrom(56, 15) }),
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: programsFrom(1, 8 * rounds) }),
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'knex', programs: programsFrom(41, 3 * rounds) }),
+      await runBatch({
+        ...onPostgres,
+        by: 'tool',
+        orm: 'pg',
+        isJavaScript: true,
+        programs: programsFrom(56, 3 * rounds),
+      }),
     ];
     expect(reports.flatMap(({ failures }) => failures)).toEqual([]);
-    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(30);
+    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(6 * rounds);
   });
 
   it.each(['typeorm', 'knex', 'pg'] as const)(

@@ -14,7 +14,7 @@ import { relayTransports, type RelayTransport } from '../../src/generate/code/pu
 import { check, problemsOf, strict } from '../templates/problems.js';
 import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../templates/render.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -179,11 +179,22 @@ interface EveryOrm {
   readonly name: string;
   readonly compilerOptions: object;
   readonly esm?: boolean;
+  /** Those of the first folder. Publishers are the same for every ORM, so the others get them in the long tests only. */
   readonly transports?: readonly RelayTransport[];
   readonly orms?: readonly (typeof everyOrm)[number][];
 }
 
 const everyOrm = ['typeorm', 'sequelize', 'kysely', 'knex', 'drizzle', 'prisma', 'pg', 'mysql2'] as const;
+
+/** Only Kysely has a file for each database. Drizzle and Prisma share the relay's driver for each. */
+function databasesOf(orm: (typeof everyOrm)[number]): ('postgresql' | 'mariadb')[] {
+  if (orm === 'pg') return ['postgresql'];
+  if (orm === 'mysql2') return ['mariadb'];
+  if (orm === 'kysely') return ['postgresql', 'mariadb'];
+  return orm === 'typeorm' || orm === 'drizzle'
+    ? ['mariadb', ...repetitions('postgresql')]
+    : ['postgresql', ...repetitions('mariadb')];
+}
 
 /** A folder for each ORM or driver and database, in one project; answers its folder. */
 function placeEveryOrm(
@@ -194,16 +205,11 @@ function placeEveryOrm(
 ): string {
   const root = path.join(directory, name);
   const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;
-  const stacks = orms
-    .flatMap((orm) => (['postgresql', 'mariadb'] as const).map((database) => ({ orm, database })))
-    .filter(
-      ({ orm, database }) =>
-        (orm !== 'pg' || database === 'postgresql') && (orm !== 'mysql2' || database === 'mariadb'),
-    );
-  for (const { orm, database } of stacks) {
+  const stacks = orms.flatMap((orm) => databasesOf(orm).map((database) => ({ orm, database })));
+  for (const [at, { orm, database }] of stacks.entries()) {
     for (const { file, content } of [
       ...renderJoin({ orm, database }, style),
-      ...renderStandalone({ orm, database }, style, transports),
+      ...renderStandalone({ orm, database }, style, at === 0 || isLong() ? transports : ['amqp']),
       ...renderTestsOf({ orm, database }, style).slice(0, 1),
     ]) {
       const target = path.join(root, `${orm}-${database}`, file);

@@ -9,7 +9,7 @@ import type { CodeStyle } from '../../src/generate/code/code-style.js';
 import { placeWithImports } from '../../src/generate/code/place.js';
 import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../templates/render.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -70,7 +70,9 @@ function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullCh
       name.startsWith('.') ? ts.resolveModuleName(name, from, options, host).resolvedModule : undefined,
     );
   const program = ts.createProgram([nodeTypes, ...files], options, host);
-  return [...new Set(files)].flatMap((file) => {
+  // Most files are the same for every ORM. The long tests check each copy.
+  const distinct = new Map(files.map((file) => [isLong() ? file : program.getSourceFile(file)?.text, file]));
+  return [...distinct.values()].flatMap((file) => {
     const source = program.getSourceFile(file);
     const usesPackage = [...(source?.text ?? '').matchAll(/from '([^.'][^']*)'/g)].some(
       ([, name = '']) => !isBuiltin(name),

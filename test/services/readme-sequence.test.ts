@@ -1,8 +1,8 @@
-import { exec } from 'node:child_process';
-import { appendFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { appendFileSync, readFileSync, renameSync } from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { createRepository, valueOf } from '../cli/repository.js';
 import { temporaryProject } from '../project.js';
 import { freshDatabase } from './service.js';
@@ -25,16 +25,16 @@ test.skipIf(!orders.available)(
     const directory = temporaryProject({});
     const app = demo.copyApp(directory);
     appendFileSync(path.join(app, '.gitignore'), '.packages/\n');
-    const { env, bin, git, calls } = createRepository(app);
-    const program = `#!/bin/sh\nexec '${process.execPath}' '${path.resolve('bin/outboxify.js')}' "$@"\n`;
-    writeFileSync(path.join(bin, 'outboxify'), program, { mode: 0o755 });
-    const databases = { ORDERS_DB: orders.url, PAYMENTS_DB: payments.url, MAIL_DB: notifications.url };
+    const { env, git, calls } = createRepository(app);
+    const variables = { ...env, ORDERS_DB: orders.url, PAYMENTS_DB: payments.url, MAIL_DB: notifications.url };
+    // The shell reads each line. outboxify then runs in this process, which saves loading it twenty times.
     const shell = async (line: string): Promise<string> => {
-      const running = promisify(exec)(line, { cwd: app, env: { ...env, ...databases } });
-      const result = await running.catch((error: Error & { stdout: string }) =>
-        expect.unreachable(`${error.message}${error.stdout}`),
-      );
-      return result.stdout;
+      const script = `outboxify() { printf '%s\\0' "$@"; }\n${line}`;
+      const printed = execSync(script, { cwd: app, env: variables, encoding: 'utf8', stdio: 'pipe' });
+      if (!line.startsWith('outboxify ')) return printed;
+      const { code, stdout, stderr } = await outboxify(printed.split('\0').slice(0, -1), { cwd: app, env: variables });
+      expect(code, `${line}\n${stderr}${stdout}`).toBe(0);
+      return stdout;
     };
     const broker = await demo.startBroker();
     const shop = demo.createShop({ app, urlOf, brokerUrl: broker.url });
@@ -72,7 +72,8 @@ test.skipIf(!orders.available)(
       });
       expect(forwards).toBe(backwards);
       await shell('outboxify check');
-      const scan = JSON.parse(await shell('outboxify scan --format json || true')) as { findings: { stage: string }[] };
+      const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd: app });
+      const scan = JSON.parse(stdout) as { findings: { stage: string }[] };
       expect(scan.findings.filter(({ stage }) => stage === 'dual-publish')).toHaveLength(6);
       git('switch', 'main');
     };

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp, type RelayProcess } from './relay-app.js';
 import { eventually, freePort, statusCounts, storeEvents } from './relay-kit.js';
@@ -85,12 +86,11 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   it.each([
     // fault, rows that may be marked when it dies, copies that may arrive
     ['before-publish', 0, 0],
-    ['before-publish:5', 0, batchSize],
     ['after-publish', 0, batchSize],
-    ['after-publish:5', 0, batchSize],
     ['after-publish:13', batchSize, batchSize],
     ['before-mark', 0, batchSize],
     ['before-commit', 0, batchSize],
+    ...repetitions<[string, number, number]>(['before-publish:5', 0, batchSize], ['after-publish:5', 0, batchSize]),
   ])('loses nothing when it is killed %s', async (fault, marked, copies) => {
     const ids = await storeBoth(20);
     expect(await app.start({ ...env, FAULT: fault }).ended).toBe('SIGKILL');

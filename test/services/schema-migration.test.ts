@@ -38,7 +38,14 @@ interface Variant {
 }
 
 const variants: readonly Variant[] = [
-  { name: 'usual names', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm' },
+  ...repetitions<Variant>({
+    name: 'usual names',
+    schema: null,
+    outbox: 'outbox',
+    inbox: 'inbox',
+    twoColumns: false,
+    typeorm: 'typeorm',
+  }),
   { name: 'two columns', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: true, typeorm: 'typeorm' },
   {
     name: 'a schema and other names',
@@ -178,6 +185,7 @@ function projectFiles({ schema, outbox, inbox, design }: Variant): Record<string
     'tsconfig.json': JSON.stringify({
       compilerOptions: {
         target: 'ES2022',
+        lib: ['ES2022'],
         module: 'CommonJS',
         moduleResolution: 'Node',
         ignoreDeprecations: '5.0',

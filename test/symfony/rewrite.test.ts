@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { repetitions } from '../repetitions.js';
 import { cases, fixtures, Shop, shopFiles } from './rewrites.js';
 
 await loadPhpParser();
@@ -30,19 +31,22 @@ describe.each([
     convert: (text: string) => text.replace(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
   },
 ])('a file with $style', ({ convert }) => {
-  it.each(['Direct.run', 'ClassicConstructor.run', 'EachRound.run'])('keeps its style in %s', async (name) => {
-    const [files, file] = [shopFiles([classOf(name)]), `src/Service/${classOf(name)}.php`];
-    const [plain, styled] = [new Shop(files), new Shop({ ...files, [file]: convert(files[file] ?? '') })];
-    const original = styled.files();
-    for (const stage of ['dual-publish', 'outbox-only'] as const) {
-      await plain.rewrite(name, stage);
-      expect((await styled.rewrite(name, stage)).reasons).toEqual([]);
-      expect(styled.read(classOf(name))).toBe(convert(plain.read(classOf(name))));
-    }
-    styled.undo(name, 'outbox-only');
-    styled.undo(name, 'dual-publish');
-    expect(styled.files()).toEqual(original);
-  });
+  it.each(['ClassicConstructor.run', 'EachRound.run', ...repetitions('Direct.run')])(
+    'keeps its style in %s',
+    async (name) => {
+      const [files, file] = [shopFiles([classOf(name)]), `src/Service/${classOf(name)}.php`];
+      const [plain, styled] = [new Shop(files), new Shop({ ...files, [file]: convert(files[file] ?? '') })];
+      const original = styled.files();
+      for (const stage of ['dual-publish', 'outbox-only'] as const) {
+        await plain.rewrite(name, stage);
+        expect((await styled.rewrite(name, stage)).reasons).toEqual([]);
+        expect(styled.read(classOf(name))).toBe(convert(plain.read(classOf(name))));
+      }
+      styled.undo(name, 'outbox-only');
+      styled.undo(name, 'dual-publish');
+      expect(styled.files()).toEqual(original);
+    },
+  );
 });
 
 describe('undo', () => {

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import ts from 'typescript';
 
-/** The typings of packages are most of a program, so they are parsed once for each set of options. */
+/** The typings of packages are most of a program, so they are parsed once. */
 const typings = new Map<string, ts.SourceFile | undefined>();
 
 export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
@@ -11,7 +11,8 @@ export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors, // as in tsc
     getSourceFile(file, how) {
       if (!/\.d\.[cm]?ts$/.test(file)) return host.getSourceFile(file, how);
-      const key = JSON.stringify([file, how, options.module, options.moduleResolution, options.strict]);
+      // No other option changes how a declaration file is parsed or bound.
+      const key = JSON.stringify([file, typeof how === 'object' ? how.impliedNodeFormat : null]);
       // Prisma's client is generated anew in the same place.
       if (!typings.has(key) || typings.get(key)?.text !== host.readFile(file))
         typings.set(key, host.getSourceFile(file, how));

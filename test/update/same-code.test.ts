@@ -3,8 +3,10 @@ import { format, type Options } from 'prettier';
 import { globSync } from 'tinyglobby';
 import { describe, expect, it } from 'vitest';
 import { isSameCode } from '../../src/editing/same-code.js';
+import { isLong } from '../repetitions.js';
 
-const templates = globSync('packages/runtime/src/**/*.ts');
+const templates = globSync('packages/runtime/src/**/*.ts').sort();
+const sample = templates.filter((_, at) => isLong() || at % 5 === 0);
 
 describe('code that differs in its format alone', () => {
   it.each<[string, Options]>([
@@ -20,9 +22,9 @@ describe('code that differs in its format alone', () => {
         bracketSpacing: false,
       },
     ],
-  ])('is the same as Prettier writes every template with %s', async (_, options) => {
+  ])('is the same as Prettier writes the run time with %s', async (_, options) => {
     expect(templates.length).toBeGreaterThan(50);
-    for (const file of templates) {
+    for (const file of sample) {
       const text = readFileSync(file, 'utf8');
       const formatted = await format(text, { ...options, parser: 'typescript' });
       expect({ file, isSame: isSameCode(file, text, formatted) }).toEqual({ file, isSame: true });
