@@ -50,10 +50,9 @@ function tally(records: readonly TraceRecord[]): ReadonlyMap<string, Tally> {
   return tallies;
 }
 
-function nameOf({ type, destination, shape }: TracedMessage): string {
-  return [`'${type}'`, destination === '' || destination === type ? '' : `to '${destination}'`, shape]
-    .filter((part) => part !== '')
-    .join(' ');
+function nameOf({ type, destination, name = '', shape }: TracedMessage): string {
+  const address = [...new Set([type, destination, name])].filter((part) => part !== '').join(' / ');
+  return `'${address}' ${shape}`.trimEnd();
 }
 
 /** Drops the statements on the outbox and the inbox, which differ by design. */

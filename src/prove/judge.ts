@@ -60,6 +60,8 @@ function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): J
       ({ what, counts }) => counts[0] > 0 || what.startsWith('it threw') || !noise.some((each) => each.counts[0] === 0),
     )
     .map((each) => describe(each, 'without the scope', 'with it'));
+  if (on.some(hasFailedToStore) && !messagesOf(on).some(({ isStored }) => isStored))
+    details.unshift('no outbox row could be stored: has the migration run on this database?');
   if (summary !== undefined)
     return { verdict: 'differs', rule: 'behaviour-differs', summary: `DIFFERS: ${summary}`, details };
   const [example = ''] = noise.map((each) => describe(each, 'in one run without scopes', 'in another'));
@@ -90,13 +92,15 @@ function judgeCrash({ on, crash }: Calls): Judgement {
   const messages = messagesOf(on);
   const rows = messagesOf(crash).flatMap(({ row }) => row ?? []);
   if (on.every(({ statements }) => statements.length === 0))
-    return notProved('it ran only against mocks, or on a pool that is not joined');
+    return notProved("it ran only against mocks, or on a pool that is not joined (pass the tests' own to joinPool)");
   if (messages.length === 0) return notProved('same statements, but no call published, or its publisher is a mock');
   if (!on.some((call) => hasWritten(call) && call.messages.length > 0))
     return notProved('same statements, but no call both wrote and published');
   if (!messages.some(({ isStored }) => isStored))
     return messages.some(({ isMocked }) => isMocked)
-      ? notProved('same statements, but it published only to mocks, and no row was committed')
+      ? notProved(
+          'same statements, but it published only to mocks, and no row was committed (a mocked queue needs its name)',
+        )
       : notProved('same statements, same messages, but each transaction was rolled back');
   if (rows.length === 0) return notProved('same statements, same messages, but the crash pass did not reach it');
   if (rows.includes('unreadable')) return notProved('same statements, same messages, but its rows could not be read');
@@ -118,7 +122,7 @@ export function observe(on: readonly TraceRecord[]): Observed {
 
 /** Returns what the scope changed by design, but its owner may not expect. */
 export function findSideEffects(on: readonly TraceRecord[], { cite }: Surroundings): readonly string[] {
-  const withheld = messagesOf(on).filter(({ isSent, isStored }) => !isSent && !isStored).length;
+  const withheld = messagesOf(on).filter(isWithheld).length;
   const effects = on.flatMap(({ outsideCalls, earlyCommits }) => [
     ...(outsideCalls ?? [])
       .filter(({ isInTransaction }) => isInTransaction)
@@ -126,7 +130,19 @@ export function findSideEffects(on: readonly TraceRecord[], { cite }: Surroundin
     ...earlyCommits.map((reason) => `the scope committed early (${reason})`),
   ]);
   if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the legacy code sends`);
+  if (on.some((call) => call.outcome === 'returned' && call.messages.some(isWithheld)))
+    effects.push('if your tests run in a transaction that is rolled back, let them commit');
   return [...new Set(effects)];
+}
+
+function isWithheld({ isSent, isStored }: TracedMessage): boolean {
+  return !isSent && !isStored;
+}
+
+/** True if a call failed after it had written and published, although none of its own statements did. */
+function hasFailedToStore(call: TraceRecord): boolean {
+  const hasOwnFault = call.statements.some(({ hasFailed }) => hasFailed === true);
+  return call.outcome === 'threw' && !hasOwnFault && hasWritten(call) && call.messages.some(isWithheld);
 }
 
 function hasWritten({ statements }: TraceRecord): boolean {

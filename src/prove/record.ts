@@ -48,6 +48,8 @@ export interface TracedMessage {
   readonly type: string;
   /** As its route spells it, so a part that varies is `*`. */
   readonly destination: string;
+  /** The job's name or the routing key, without ids. */
+  readonly name?: string;
   /** The body's field names and types, without `eventId`. */
   readonly shape: string;
   readonly isLate?: boolean;

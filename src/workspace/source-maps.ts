@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { getOrMake } from '../core/memo.js';
 import type { Place } from '../core/place.js';
 
-/** Turns `file:line:column` of a stack trace into a place in the project's source. */
-export type Locate = (site: string) => Place;
+/** Turns `file:line:column` of a stack trace into a place in the project's source. `loaded` is the file that ran. */
+export type Locate = (site: string) => Place & { readonly loaded: string };
 
 /** A site in compiled code is followed through its source map, if it has one. */
 export function createLocator(root: string): Locate {
@@ -20,7 +20,11 @@ export function createLocator(root: string): Locate {
       entry !== undefined && 'originalSource' in entry
         ? { file: toPath(entry.originalSource, path.dirname(file), root), line: entry.originalLine + 1 }
         : { file, line: Number(line) };
-    return { ...place, file: path.relative(root, place.file).replaceAll(path.sep, '/') };
+    return {
+      ...place,
+      loaded: path.relative(root, file),
+      file: path.relative(root, place.file).replaceAll(path.sep, '/'),
+    };
   };
 }
 

@@ -68,7 +68,8 @@ export function describeSwitches(kit: () => Kit) {
       await scope(async () => [await add('b'), await scope(() => add('c'))], { events });
       expect(await state()).toEqual({ items: ['a', 'b', 'c'], stored: ['b'], sent: ['a', 'b', 'c'] });
       expect(runtime.scopeMetrics()).toContain('outbox_scopes_off_total{scope="item.added"}');
-      expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('item.sold, item.added'));
+      const logged = ['item.sold, item.added', "'item.added' is off", "'item.moved' stays on"];
+      expect(console.warn.mock.calls).toEqual(logged.map((text) => [expect.stringContaining(text)]));
     });
   });
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { createDatabase } from '../drivers/server.js';
@@ -106,6 +107,28 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     expect(stdout).toContain("LOSES: 'depot' was sent without a row, after an early commit (session)");
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);
+  });
+
+  it('reports a job whose name depends on what other connections see', async () => {
+    edit('src/depot.js', ".add('receive'", ".add((await isVisible(id)) ? 'receive' : 'reject'");
+    const { stdout } = await prove(`const other = new (require('pg').Pool)(pool.options);
+      globalThis.isVisible = async (item) => (await other.query('SELECT 1 FROM items WHERE id = $1', [item])).rowCount;
+      await receive(id());`);
+    expect(stdout).toContain("DIFFERS: 'depot / receive' {id: string} was published once without the scope, 0 times");
+  });
+
+  it('proves a bundle only while it is as new as the source', async () => {
+    const options = { bundle: true, platform: 'node', packages: 'external', sourcemap: true, minify: true };
+    buildSync({ ...options, absWorkingDir: cwd, entryPoints: ['src/depot.js'], outfile: 'dist/main.js' });
+    const requests = "await require('./dist/main').ship(id());";
+    expect((await prove(requests, 'ship')).code).toBe(0);
+    utimesSync(path.join(cwd, 'dist/main.js'), 1, 1);
+    expect((await prove(requests, 'ship')).stdout).toContain('a build that is older than the source');
+  });
+
+  it('points to the migration if the outbox is missing', async () => {
+    edit('src/outbox/runtime-settings.js', "outbox: 'outbox'", "outbox: 'missing'");
+    expect((await prove('await ship(id());')).stdout).toContain('has the migration run');
   });
 
   it('blames a command that differs from itself, until it is reset', async () => {

@@ -8,7 +8,7 @@ import { decryptColumn } from './payload-cipher.js';
 import { readBack } from './read-back.js';
 import type { Handle } from './run.js';
 import { tracing } from './scope-trace.js';
-import type { OutboxRow } from './types.js';
+import type { TracedRow } from './scope-trace.js';
 
 /** Runs work on a connection of its own. */
 export type RunAlone = (work: (handle: Handle) => Promise<void>) => Promise<void>;
@@ -19,7 +19,7 @@ const maxAgeMs = 30_000;
  * Whether the send of a stored row is dropped. No setting does that: it takes a file in the trace folder that `prove` keeps
  * touching while it runs. The file lists the scopes to spare. Tests may fake `Date`, so the time comes from `performance`.
  */
-export function isDropped(row: OutboxRow): boolean {
+export function isDropped(row: TracedRow): boolean {
   const site = tracing.messages.get(row)?.site;
   if (site === undefined) return false;
   try {
@@ -33,7 +33,7 @@ export function isDropped(row: OutboxRow): boolean {
 
 /** Reads committed rows back, and notes in the trace whether the relay would send their messages. Never rejects. */
 export async function checkRows(
-  rows: readonly OutboxRow[],
+  rows: readonly TracedRow[],
   routes: readonly CapturedRoute[],
   runAlone: RunAlone | undefined,
 ): Promise<void> {
@@ -46,7 +46,7 @@ export async function checkRows(
   }
 }
 
-async function judge(handle: Handle, row: OutboxRow, routes: readonly CapturedRoute[]): Promise<string> {
+async function judge(handle: Handle, row: TracedRow, routes: readonly CapturedRoute[]): Promise<string> {
   const [type, status, payload, delivery] = await readBack(handle, row.id);
   if (payload === undefined || delivery === undefined) return 'missing';
   // A running relay was quicker, and may have cleared the payload.

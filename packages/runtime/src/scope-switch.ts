@@ -4,6 +4,8 @@ import { addToCounter } from './scope-metrics.js';
 /** `types` is null if all scopes are off. */
 const setting = processWide<{ text: string; types: readonly string[] | null }>('scopeSwitch', { text: '', types: [] });
 
+const loggedScopes = new Set<string>();
+
 /** Reads `OUTBOX_SCOPES`, and logs a new value. A service may load its `.env` file after this module, so each scope calls it. */
 function readSetting(): void {
   const text = process.env['OUTBOX_SCOPES'] ?? setting.text;
@@ -14,7 +16,7 @@ function readSetting(): void {
   setting.types = isOff ? (list?.split(',').map((type) => type.trim()) ?? null) : [];
   if (isOff)
     console.warn(
-      `outbox: OUTBOX_SCOPES has switched off ${list === undefined ? 'all scopes' : `the scopes of ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
+      `outbox: OUTBOX_SCOPES switches off ${list === undefined ? 'all scopes' : `any scope with a route of the type ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
     );
   else if (!/^\s*(?:on)?\s*$/i.test(text))
     console.error(`outbox: OUTBOX_SCOPES is '${text}', so scopes stay on. Use 'on', 'off' or 'off:<type>,<type>'.`);
@@ -26,8 +28,17 @@ readSetting();
 export function isSwitchedOff(events: readonly { readonly type: string }[]): boolean {
   readSetting();
   const { types } = setting;
-  if (types !== null && !types.some((name) => events.some(({ type }) => type === name))) return false;
+  if (types?.length === 0) return false;
+  const own = events.map(({ type }) => type);
+  const isOff = types === null || own.some((type) => types.includes(type));
+  // A mistyped name shows only in this way, since no list of all types exists here.
+  const line = `outbox: the scope of '${own.join("', '")}' ${isOff ? 'is off' : 'stays on'}.`;
+  if (types !== null && !loggedScopes.has(line)) {
+    loggedScopes.add(line);
+    console.warn(line);
+  }
+  if (!isOff) return false;
   const help = 'Calls that ran without their scope because of OUTBOX_SCOPES.';
-  addToCounter('outbox_scopes_off_total', help, { scope: events[0]?.type ?? 'unnamed' }, 1);
+  addToCounter('outbox_scopes_off_total', help, { scope: own[0] ?? 'unnamed' }, 1);
   return true;
 }

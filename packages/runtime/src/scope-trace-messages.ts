@@ -1,19 +1,18 @@
 import { allows } from './delivery.js';
 import type { CapturedRoute, Delivery } from './delivery.js';
 import { inTrace, tracing } from './scope-trace.js';
-import type { Trace } from './scope-trace.js';
+import type { Trace, TracedRow } from './scope-trace.js';
 import { maskIds, shapeOf } from './scope-trace-text.js';
-import type { OutboxRow } from './types.js';
 
 /** The messages of one call of a client, in a trace. */
 export interface TracedCall {
   send<T>(call: () => T): T;
   /** Lets the commit of these rows find their messages. */
-  link(rows: readonly OutboxRow[]): void;
+  link(rows: readonly TracedRow[]): void;
 }
 
 /** `rows` is null if the call cannot be read, as that of a mock without a name. */
-export function traceMessages(trace: Trace, rows: readonly OutboxRow[] | null, isMocked: boolean): TracedCall {
+export function traceMessages(trace: Trace, rows: readonly TracedRow[] | null, isMocked: boolean): TracedCall {
   const unread = { type: trace.routes[0]?.type ?? '', destination: '', shape: '' };
   const updates = (rows?.map((row) => describeRow(row, trace.routes)) ?? [unread]).map((message) =>
     trace.add('messages', { ...message, isMocked, isSent: false, isStored: false }),
@@ -32,10 +31,15 @@ export function traceMessages(trace: Trace, rows: readonly OutboxRow[] | null, i
 }
 
 /** A destination may hold a user's id, so the trace has its route's pattern. */
-function describeRow({ type, payload, delivery = '{}' }: OutboxRow, routes: readonly CapturedRoute[]): object {
-  const { destination, encoding } = JSON.parse(delivery) as Delivery;
+function describeRow({ type, payload, delivery = '{}' }: TracedRow, routes: readonly CapturedRoute[]): object {
+  const { destination, name = '', encoding } = JSON.parse(delivery) as Delivery;
   const route = routes.find((each) => each.type === type);
   const pattern = route?.destinations.find((each) => allows({ ...route, destinations: [each] }, destination));
   const shape = encoding === 'json' ? shapeOf(JSON.parse(payload)) : encoding;
-  return { type, destination: pattern ?? maskIds(destination), shape };
+  return {
+    type,
+    destination: pattern ?? maskIds(destination),
+    name: /^[\w.:/-]*$/.test(name) ? maskIds(name) : '*',
+    shape,
+  };
 }

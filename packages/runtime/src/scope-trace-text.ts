@@ -38,7 +38,7 @@ export function maskIds(name: string): string {
     .replace(/[a-z\d]+/gi, (word) => (/^\d|\d.*\d/.test(word) ? '*' : word));
 }
 
-/** Returns the field names and types of a JSON value. Keys that are no identifiers are data, and become `*`. */
+/** Returns the types in a JSON value, and the names of its own fields. Deeper keys may be data, as in a map by user name. */
 export function shapeOf(value: unknown, depth = 0): string {
   if (typeof value !== 'object' || value === null) return value === null ? 'null' : typeof value;
   if (depth > 4) return 'object';
@@ -46,7 +46,10 @@ export function shapeOf(value: unknown, depth = 0): string {
   if (Array.isArray(value)) return `[${list(value.map((each) => shapeOf(each, depth + 1)))}]`;
   const fields = Object.entries(Object(value) as Record<string, unknown>)
     .filter(([key]) => key !== 'eventId')
-    .map(([key, each]) => `${/^[\w$]+$/.test(key) && maskIds(key) === key ? key : '*'}: ${shapeOf(each, depth + 1)}`);
+    .map(
+      ([key, each]) =>
+        `${depth === 0 && /^[\w$]+$/.test(key) && maskIds(key) === key ? key : '*'}: ${shapeOf(each, depth + 1)}`,
+    );
   return `{${list(fields)}}`;
 }
 

@@ -14,6 +14,14 @@ export interface Step {
   [field: string]: unknown;
 }
 
+/** Spelled out, because the row type of an older outbox has no `delivery`. */
+export interface TracedRow {
+  readonly id: string;
+  readonly type: string;
+  readonly payload: string;
+  readonly delivery?: string;
+}
+
 type Steps = Record<'statements' | 'messages' | 'outsideCalls', Step[]>;
 
 /** Changes fields of a step that is recorded already. */

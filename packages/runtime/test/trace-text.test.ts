@@ -18,8 +18,8 @@ it.each([
 });
 
 it('describes a body without its values, its id or keys that are data', () => {
-  const body = { eventId: 'e', to: { 'ada@example.com': true, 4711: true }, lines: [{ n: 1 }, { n: 2 }] };
-  expect(shapeOf(body)).toBe('{lines: [{n: number}], to: {*: boolean}}');
+  const body = { eventId: 'e', 'ada@example.com': 1, 4711: 1, to: { ada: true }, lines: [{ n: 1 }, { n: 2 }] };
+  expect(shapeOf(body)).toBe('{*: number, lines: [{*: number}], to: {*: boolean}}');
 });
 
 it('describes an error without its message', () => {

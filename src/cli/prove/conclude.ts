@@ -17,6 +17,8 @@ export interface HandlerResult {
 export interface Evidence extends Surroundings {
   readonly passes: readonly Pass[];
   readonly subjectOf: (record: TraceRecord) => Subject;
+  /** Whether a record comes from a build that is older than its handler's source. */
+  readonly isStale: (record: TraceRecord) => boolean;
   /** A handler that the user has named has to be proved. */
   readonly isNamed: boolean;
 }
@@ -60,6 +62,8 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
     (failure.kind !== 'on' || (off.length > 0 && (judgement.verdict !== 'differs' || on.length === 0)))
   )
     judgement = notProved(`the command ${failure.text}`);
+  if (judgement.verdict === 'proved' && on.some(evidence.isStale))
+    judgement = notProved('the command ran a build that is older than the source; delete it and build again');
   const { verdict, rule, summary, details } = judgement;
   const { name, file, line, label } = subject;
   const effects = findSideEffects(on, evidence);

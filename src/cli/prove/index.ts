@@ -7,6 +7,7 @@ import { withoutOwnStatements } from '../../prove/compare.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
 import { proofRules } from '../../prove/rules.js';
 import { count } from '../../report/figures.js';
+import { readModifiedTime } from '../../workspace/folder.js';
 import { createScratchFolder, readLines, removeScratch } from '../../workspace/scratch.js';
 import { createLocator } from '../../workspace/source-maps.js';
 import { renderProblems } from '../check/render.js';
@@ -25,6 +26,9 @@ const passNames: Readonly<Record<PassKind, string>> = {
   'off-again': 'Scopes off again, to see whether the command differs from itself',
   crash: 'Sends dropped after each commit (tests may fail here)',
 };
+
+/** Without a terminal, a long pass gets a line this often. */
+const notePauseMs = 20_000;
 
 /** `outboxify prove`: runs the user's command with and without scopes, and compares what each handler did. */
 export async function runProve(options: ProveOptions): Promise<ExitCode> {
@@ -58,7 +62,15 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
     passes,
     subjectOf,
     isNamed,
-    cite: (site) => (site === '' ? '' : ` (${locate(site).file}:${locate(site).line})`),
+    cite(site) {
+      const { file, line } = locate(site);
+      // In a bundle, the run time cannot tell its own frames from the application's.
+      return site === '' || /scope-trace\.\w+$/.test(file) ? '' : ` (${file}:${line})`;
+    },
+    isStale(record) {
+      const builtAt = readModifiedTime(cwd, locate(record.site).loaded);
+      return record.site !== '' && builtAt > 0 && builtAt < readModifiedTime(cwd, subjectOf(record).file);
+    },
     unrouted: missingRoutes.flatMap(({ type }) => type ?? []),
   };
   const reached = passes.flatMap(({ records }) => records.map(subjectOf));
@@ -96,9 +108,16 @@ async function runAnnounced(
   out.note(
     'It uses whatever database and broker it is configured for, and the last run drops messages. Use test servers only.\n',
   );
+  let notedAt = performance.now();
   const passes = await runPasses({
     ...trial,
-    onProgress: (kind, elapsedMs) => out.progress(`${passNames[kind]}: ${Math.round(elapsedMs / 1_000)} s`),
+    onProgress(kind, elapsedMs) {
+      const text = `${passNames[kind]}: running for ${Math.round(elapsedMs / 1_000)} s`;
+      out.progress(text);
+      if (out.isTerminal || Math.min(elapsedMs, performance.now() - notedAt) < notePauseMs) return;
+      notedAt = performance.now();
+      out.note(text);
+    },
     onPass: ({ kind, records, ending }) => out.note(`${passNames[kind]}: ${count(records.length, 'call')}, ${ending}`),
   });
   const failed = findFailure(passes)?.pass;

@@ -4,7 +4,7 @@ import { indexAmongNamesakes } from '../../plan/proofs.js';
 import { readProvedCode } from '../../plan/proved-code.js';
 import { printable } from '../../report/text.js';
 import { readModifiedTime } from '../../workspace/folder.js';
-import { addProof, proofPrefix, readProofs, type ProofRecord } from '../../workspace/proofs.js';
+import { addProof, proofFolder, proofPrefix, readProofs, type ProofRecord } from '../../workspace/proofs.js';
 import { diskSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { readProject } from '../facts.js';
@@ -54,6 +54,8 @@ export async function saveProofs(
     ...records.map(addProof),
     ...replaced.map(({ path: file }) => ({ file, before: workspace.read(file), after: null })),
   ]);
+  if (records.length > 0)
+    out.note(`Saved in ${proofFolder}. 'outboxify rewrite <handler> --commit' or '--pr' adds it to the rewrite.`);
 }
 
 /** An inconclusive run never hides a fault, and a run on mocks never hides a proof. */
