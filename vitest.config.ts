@@ -33,7 +33,7 @@ const repeated = globSync('test/*/*.test.ts', { cwd: root }).filter((file) =>
   readFileSync(path.join(root, file), 'utf8').includes("'../repetitions.js'"),
 );
 
-/** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/development.md. */
+/** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/contributing.md. */
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowestFirst },

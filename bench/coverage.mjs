@@ -1,4 +1,4 @@
-// Counts how many broker findings of real repositories get a patch. See docs/accuracy.md.
+// Counts how many broker findings of real repositories get a patch. See docs/measurements.md.
 //   npm run build && node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification.

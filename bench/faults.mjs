@@ -4,7 +4,7 @@
 //   npm run test-tools && node bench/faults.mjs        51 runs of 10,000 events, each point with each database and broker; takes a while
 //   node bench/faults.mjs --quick                      a few runs of 300 events, all at once
 //   node bench/faults.mjs --point relay --runs 4 --events 2000 --database mariadb --seed 7
-//   node bench/faults.mjs --write                      puts the table into docs/performance.md, too
+//   node bench/faults.mjs --write                      puts the table into docs/measurements.md, too
 //   node bench/faults.mjs --keep results.jsonl         keeps what each run gave; started again, it goes on with those that are not there
 //   node bench/faults.mjs --point cut-over             only the broker's outage at dual-publish, and the cut-over after it
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
@@ -124,6 +124,6 @@ function writeTable(proof) {
     row('**all**', results),
     row('for comparison, without outbox and inbox: killed after commit', [proof]),
   ].join('\n');
-  const page = path.resolve(import.meta.dirname, '../docs/performance.md');
+  const page = path.resolve(import.meta.dirname, '../docs/measurements.md');
   writeFileSync(page, readFileSync(page, 'utf8').replace(/(<!-- faults -->\n)[^]*?(<!-- \/faults -->)/, (_, start, end) => `${start}${table}\n${end}`));
 }

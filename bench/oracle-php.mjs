@@ -1,4 +1,4 @@
-// Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/development.md.
+// Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/contributing.md.
 //   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--shrink 1] [--out <folder>]
 // `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// What a scope and a joined pool cost, as ratios in one run, and whether memory grows. See "Scopes" in docs/performance.md.
+// What a scope and a joined pool cost, as ratios in one run, and whether memory grows. See "Scopes" in docs/measurements.md.
 //   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000]
 // It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio or the growth is above its limit.
 import { fork } from 'node:child_process';

@@ -1,4 +1,4 @@
-// Regenerates docs/report.png, the README's picture of the HTML report. Run `npm run report-picture`.
+// Regenerates docs/report.png, the guide's picture of the HTML report. Run `npm run report-picture`.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { chromiumFlags, findChromium } from './services/chromium.mjs';

@@ -1,4 +1,4 @@
-// Writes the table of stacks in docs/supported-stacks.md from the registries that the commands use. Build first.
+// Writes the table of stacks in docs/stacks.md from the registries that the commands use. Build first.
 // `--print` prints the page instead.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { adapters } from '../dist/src/adapters/registry.js';
@@ -70,7 +70,7 @@ const rows = [
   Array(7).fill('---'),
   ...ormIds.map(ormRow),
   [
-    '[Other ORMs and databases](#orms-and-databases-that-scan-reads-on-node)',
+    '[Other ORMs and databases](reference.md#libraries)',
     'Node',
     'yes',
     'no',
@@ -99,10 +99,10 @@ const rows = [
   ),
 ];
 
-const file = new URL('../docs/supported-stacks.md', import.meta.url);
+const file = new URL('../docs/stacks.md', import.meta.url);
 const table = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
 const [head, tail] = readFileSync(file, 'utf8').split(/(?<=<!-- stacks: .* -->)[^]*(?=<!-- \/stacks -->)/);
-if (tail === undefined) throw new Error('docs/supported-stacks.md lacks the comments around its table of stacks.');
+if (tail === undefined) throw new Error('docs/stacks.md lacks the comments around its table of stacks.');
 const tried = Object.entries(triedVersions).flatMap(([name, majors]) =>
   majors.length === 0 ? [] : `${name} ${majors.join(', ')}`,
 );

@@ -1,7 +1,7 @@
 import type { HeuristicId } from './heuristic.js';
 import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
 
-/** Order of commit and publish: see the glossary in docs/migration-guide.md. */
+/** Order of commit and publish: see the glossary in docs/concepts.md. */
 export type FindingKind = 'lost-event' | 'phantom-event';
 export type Severity = 'error' | 'warning';
 export type Confidence = 'high' | 'medium' | 'low';

@@ -14,12 +14,12 @@ const urls: Record<string, string> = { orders: orders.url, payments: payments.ur
 const urlOf = (service: string): string => urls[service] ?? '';
 
 function readmeSequence(): string[] {
-  const readme = readFileSync('README.md', 'utf8').replaceAll('\r\n', '\n');
-  return /## The life of one handler\n[^]*?```sh\n([^]*?)\n```/.exec(readme)?.[1]?.split('\n') ?? [];
+  const readme = readFileSync('docs/guide.md', 'utf8').replaceAll('\r\n', '\n');
+  return /## The steps\n[^]*?```sh\n([^]*?)\n```/.exec(readme)?.[1]?.split('\n') ?? [];
 }
 
 test.skipIf(!orders.available)(
-  "the README's sequence runs word for word, and its five pull requests merge in two orders",
+  "the guide's sequence runs word for word, and its five pull requests merge in two orders",
   { timeout: 600_000 },
   async () => {
     const directory = temporaryProject({});

@@ -37,7 +37,10 @@ export const snsBus: Bus = {
   },
 };
 
-/** `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client. */
+/**
+ * `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client.
+ * `EndpointId` is not stored: the relay sends to the bus in its own region.
+ */
 export const eventBridgeBus: Bus = {
   transport: 'eventbridge',
   read(call, newId) {

@@ -5,7 +5,10 @@ import { assertMethod, cannotStore, clientOf, fieldsOf, listOf } from './message
 import { serverOf } from './redis-server.js';
 import type { Fields } from './snapshot.js';
 
-/** `add` and `addBulk` of a Queue of BullMQ. */
+/**
+ * `add` and `addBulk` of a Queue of BullMQ.
+ * In versions without `skipMetasUpdate`, such as 1, the relay resets `streams.events.maxLen` when it opens a queue.
+ */
 export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'bullmq',
   clientFields: ['name'],

@@ -4,7 +4,10 @@ import { assertMethod, cannotStore, describe, fieldsOf, headersWithId, listOf, t
 import { snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
-/** `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API. */
+/**
+ * `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
+ * A send keeps its compression. The relay uses gzip for a codec that is not registered in its process.
+ */
 export const kafkaBus: Bus = {
   transport: 'kafka',
   read(call, newId) {

@@ -8,7 +8,11 @@ import { NatsHeaders } from './nats-headers.js';
 import { isObject, snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
-/** `emit` of Nest's ClientProxy, on any transport. */
+/**
+ * `emit` of Nest's ClientProxy, on any transport.
+ * Plain data on RabbitMQ, MQTT and NATS has the id only in its body. In the relay, a custom serializer gets parsed JSON, so
+ * a Date is a string there, and the hook of `setOnDispatchHook` runs again, outside the request.
+ */
 export const nestBus: Bus = {
   transport: 'nest',
   read(call, newId) {

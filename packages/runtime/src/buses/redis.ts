@@ -24,7 +24,10 @@ export const redisPubSubBus: Bus = {
   },
 };
 
-/** `xadd` of ioredis and `xAdd` of node-redis. The id is also a field of the entry. */
+/**
+ * `xadd` of ioredis and `xAdd` of node-redis. The id is also a field of the entry.
+ * An entry with an explicit id can be added only once, so at dual-publish the relay's copy fails.
+ */
 export const redisStreamBus: Bus = {
   transport: 'redis-stream',
   read(call, newId) {

@@ -5,7 +5,10 @@ import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage
 import { snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
-/** `sendMessages` of a sender of Azure Service Bus, with one message or an array. */
+/**
+ * `sendMessages` of a sender of Azure Service Bus, with one message or an array.
+ * A `ServiceBusMessageBatch` cannot be captured.
+ */
 export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'service-bus',
   clientFields: ['entityPath'],
