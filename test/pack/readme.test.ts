@@ -1,7 +1,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../src/cli/program.js';
+import { questionKinds } from '../../src/rewrite/engine/questions/kinds.js';
 import { outboxify } from '../cli/run.js';
 
 const read = (file: string): string => readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
@@ -28,6 +30,8 @@ function codeOf(file: string): string[] {
   return [...spansOf(file), ...lines.map((line) => line.replace(/(?:^|\s)#.*/, ''))];
 }
 
+const linksOf = (file) => matches(proseOf(file), /\]\(([^)]+)\)/g);
+
 /** Returns the anchors that GitHub gives a page's headings. */
 function anchorsOf(file: string): string[] {
   return matches(proseOf(file), /^#+ (.+)/gm).map((heading) =>
@@ -43,9 +47,9 @@ describe('the README', () => {
     expect(statSync('README.md').size).toBeLessThanOrEqual(9_000);
   });
 
-  test('shows real output of a scan of the example shop', async () => {
-    const shown = /<!-- scan of fixtures\/apps\/shop -->\n```\n([^]*?)\n```/.exec(read('README.md'))?.[1] ?? '';
-    const { stdout } = await outboxify(['scan', '--cwd', 'fixtures/apps/shop']);
+  test('shows real output of a scan of the example', async () => {
+    const shown = /<!-- scan of fixtures\/apps\/tickets -->\n```\n([^]*?)\n```/.exec(read('README.md'))?.[1] ?? '';
+    const { stdout } = await outboxify(['scan', '--cwd', 'fixtures/apps/tickets']);
     const withoutTime = (text: string): string => text.replace(/\d+\.\d s\./, '… s.');
     const blocks = withoutTime(shown)
       .split('\n\n')
@@ -60,19 +64,53 @@ describe('the README', () => {
     expect(bare(stdout)).toContain(bare(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)[0]));
   });
 
-  test('links to every page of the manual', () => {
-    expect(manual.filter((file) => !read('README.md').includes(`](${file})`))).toEqual([]);
+  test("shows the tutorial's proof, which a service test runs", () => {
+    expect(read('docs/tutorial.md')).toContain(/^.*same statements.*$/m.exec(read('README.md'))[0]);
   });
 
-  test('has commands for the checks below to find', () => {
-    expect(codeOf('README.md').filter((code) => code.startsWith('outboxify ')).length).toBeGreaterThan(8);
+  test('links to at most eight places', () => {
+    expect(new Set(linksOf('README.md')).size).toBeLessThanOrEqual(8);
   });
 });
 
 describe('the manual', () => {
+  test('lists every page in its contents', () => {
+    const listed = ['README.md', ...linksOf('docs/README.md')];
+    expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual([]);
+  });
+
+  test('has commands for the checks below to find', () => {
+    expect(codeOf('docs/guide.md').filter((code) => code.startsWith('outboxify ')).length).toBeGreaterThan(8);
+  });
+
   test('has every command on the commands page', () => {
-    const anchors = anchorsOf('docs/commands.md');
-    expect([...commands.keys()].filter((name) => !anchors.includes(name))).toEqual([]);
+    expect([...commands.keys()].filter((name) => !spansOf('docs/commands.md').includes(name))).toEqual([]);
+  });
+
+  test('names every kind of question', () => {
+    const section = /^## Questions$[^]*?^## /m.exec(read('docs/reference.md'))[0];
+    expect([...questionKinds.keys()].filter((kind) => !section.includes(`\`${kind}\``))).toEqual([]);
+  });
+
+  test('names every variable that generated code reads, and no other of its own', () => {
+    const code = globSync(['packages/*/src/**/*.{ts,php}', 'templates/**/*.{ts,php,yaml}']).map(read).join('\n');
+    const used = [
+      ...matches(code, /'((?:OUT|IN)BOX_[A-Z_]+)'/g),
+      ...matches(code, /(?:env\[|[sS]etting\(|getenv\()'([A-Z_]+)'/g),
+    ];
+    const named = matches(manual.flatMap(codeOf).join('\n'), /\b([A-Z]+_[A-Z_]*[A-Z])\b/g);
+    const setByTestRunners = ['JEST_WORKER_ID', 'NODE_TEST_CONTEXT', 'NODE_ENV'];
+    expect(used).toContain('OUTBOX_RELAY');
+    expect([...new Set(used)].filter((name) => ![...named, ...setByTestRunners].includes(name))).toEqual([]);
+    expect(named.filter((name) => name.startsWith('OUTBOX_') && !code.includes(name))).toEqual([]);
+  });
+
+  test('has every page that the source names', () => {
+    const code = globSync(['{src,bench,scripts,schemas,templates}/**/*.{ts,mjs,json,md}'], {
+      ignore: '**/node_modules',
+    });
+    const pages = code.flatMap((file) => matches(read(file), /(?<![\w/])(docs\/[\w-]+\.md)/g));
+    expect(pages.filter((page) => !manual.includes(page))).toEqual([]);
   });
 
   test('names every flag', () => {
@@ -102,18 +140,23 @@ describe.each(['README.md', 'CHANGELOG.md', ...manual])('%s', (file) => {
     expect(flags.filter((flag) => !known.includes(flag))).toEqual([]);
   });
 
-  test('links to files and headings that exist', () => {
-    const broken = matches(proseOf(file), /\]\((?!https?:)([^)]+)\)/g).filter((link) => {
-      const [relative = '', anchor] = link.split('#');
-      const target = relative === '' ? file : path.join(path.dirname(file), relative);
-      return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
-    });
-    expect(broken).toEqual([]);
-  });
-
   test('names npm scripts that exist', () => {
     const { scripts } = JSON.parse(read('package.json')) as { readonly scripts: Readonly<Record<string, string>> };
     const named = codeOf(file).flatMap((code) => matches(code, /\bnpm (?:run |(?=test\b))([a-z][\w:-]*)/g));
     expect(named.filter((name) => scripts[name] === undefined)).toEqual([]);
   });
 });
+
+const besideCode = globSync(['{codemods,packages,src}/**/README.md'], { ignore: ['**/dist', '**/node_modules'] });
+
+test.each(['README.md', 'CHANGELOG.md', ...manual, ...besideCode])(
+  '%s links to files and headings that exist',
+  (file) => {
+    const broken = matches(proseOf(file), /\]\((?!https?:)([^)]+)\)/g).filter((link) => {
+      const [relative = '', anchor] = link.split('#');
+      const target = relative === '' ? file : path.join(path.dirname(file), relative);
+      return !existsSync(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
+    });
+    expect(broken).toEqual([]);
+  },
+);
