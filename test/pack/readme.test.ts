@@ -99,9 +99,8 @@ describe('the manual', () => {
       ...matches(code, /(?:env\[|[sS]etting\(|getenv\()'([A-Z_]+)'/g),
     ];
     const named = matches(manual.flatMap(codeOf).join('\n'), /\b([A-Z]+_[A-Z_]*[A-Z])\b/g);
-    const setByTestRunners = ['JEST_WORKER_ID', 'NODE_TEST_CONTEXT', 'NODE_ENV'];
     expect(used).toContain('OUTBOX_RELAY');
-    expect([...new Set(used)].filter((name) => ![...named, ...setByTestRunners].includes(name))).toEqual([]);
+    expect([...new Set(used)].filter((name) => !named.includes(name))).toEqual([]);
     expect(named.filter((name) => name.startsWith('OUTBOX_') && !code.includes(name))).toEqual([]);
   });
 
