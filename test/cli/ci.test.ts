@@ -11,6 +11,9 @@ import { readInstallation } from '../../src/cli/ci/install.js';
 import type { CiOptions } from '../../src/cli/options.js';
 import { temporaryProject } from '../project.js';
 
+// The jobs of a linked checkout are tested in linked.test.ts.
+vi.mock('../../src/cli/ci/checkout.js', () => ({ readCheckout: () => null }));
+
 const workflow = '.github/workflows/outboxify.yml';
 const template = '.gitlab/outboxify.gitlab-ci.yml';
 const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true);

@@ -16,6 +16,9 @@ export interface RunOptions {
   readonly output?: number | 'closed';
 }
 
+/** Hides this repository's remote from git, so that `ci` writes the same job in every clone. */
+export const withoutOrigin = { GIT_CONFIG_COUNT: '1', GIT_CONFIG_KEY_0: 'remote.origin.url', GIT_CONFIG_VALUE_0: '' };
+
 const bin = path.resolve('bin/outboxify.js');
 
 /** Runs the built command line, standard input closed. */

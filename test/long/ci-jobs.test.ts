@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { orderProject, safeProject } from '../cli/project.js';
-import { outboxify } from '../cli/run.js';
+import { outboxify, withoutOrigin } from '../cli/run.js';
 import { commitAll, copyOfWorkTree, git, npm, pack, run, userEnvironment } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { hasTool } from '../tool.js';
@@ -52,7 +52,7 @@ async function repositoryWith(
     expect(code, stdout + stderr).toBe(0);
   }
   const generate = ['ci', '--provider', provider, '--secret', 'ORDERS_URL', '--write'];
-  expect(await outboxify(generate, { cwd: root })).toMatchObject({ code: 0 });
+  expect(await outboxify(generate, { cwd: root, env: withoutOrigin })).toMatchObject({ code: 0 });
   git(root, 'init', '--quiet', '--initial-branch=main');
   commitAll(root);
   return root;

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { vi } from 'vitest';
 import type * as Main from '../../src/cli/main.js';
 import '../parse-once.js';
+import { withoutOrigin } from '../cli/run.js';
 
 /** Loads a file of the built package with Node's own loader, as a user's program does. */
 export function loadBuilt<Module>(file: string): Module {
@@ -26,6 +27,7 @@ export async function run(project: string, args: readonly string[], databaseUrl 
     }),
   );
   vi.stubEnv('DATABASE_URL', databaseUrl === '' ? undefined : databaseUrl);
+  for (const [name, value] of Object.entries(withoutOrigin)) vi.stubEnv(name, value);
   try {
     const commonFlags = ['--cwd', project, '--format', 'json', '--no-cache'];
     const exitCode = await runCommandLine(['node', 'outboxify', ...args, ...commonFlags]);

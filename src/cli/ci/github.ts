@@ -1,4 +1,5 @@
-import { dependencyGuard, installedCommand } from './install.js';
+import { buildLines, type Checkout } from './checkout.js';
+import { dependencyGuard, toolCommand } from './install.js';
 
 /** How the workflows of a repository are written. */
 export interface WorkflowStyle {
@@ -11,12 +12,14 @@ export interface WorkflowStyle {
 }
 
 export interface WorkflowInput {
-  /** Shell command that installs the project's dependencies. */
-  readonly install: string;
+  /** Null: outboxify is among the project's dependencies. */
+  readonly checkout: Checkout | null;
+  /** Shell command that installs the project's dependencies. Null: the check needs none. */
+  readonly install: string | null;
   /** Secret with the connection string; null: no database is checked. */
   readonly secret: string | null;
   /** The test command for `prove`, and the command that installs what it needs. Null: there is no such job. */
-  readonly prove: { readonly command: string; readonly install: string } | null;
+  readonly prove: { readonly command: string; readonly install: string | null } | null;
 }
 
 export const workflowFile = '.github/workflows/outboxify.yml';
@@ -68,12 +71,14 @@ const commentMark = '<!-- outboxify -->';
 /** Returns the workflow: the check on each pull request, its findings in the code view, and a comment with the fixes. */
 export function workflowText(
   { runner, actions, nodeVersion, quote }: WorkflowStyle,
-  { install, secret, prove }: WorkflowInput,
+  { checkout, install, secret, prove }: WorkflowInput,
 ): string {
   const use = (name: string): string => actions.get(name) ?? pinned[name] ?? name;
   // Version 5 fails if package.json names a package manager that is not installed yet; version 4 lacks the input.
   const cachesByDefault = /(?:@|\/|# *)v5\b/.test(use('actions/setup-node'));
-  const setUp = (command: string): readonly string[] => [
+  const folder = '$RUNNER_TEMP/outboxify';
+  const tool = toolCommand(checkout, folder);
+  const setUp = (command: string | null): readonly string[] => [
     `    runs-on: ${runner}`,
     '    defaults:',
     '      run:',
@@ -87,8 +92,10 @@ export function workflowText(
     '        with:',
     `          node-version: ${quote}${nodeVersion}${quote}`,
     ...(cachesByDefault ? ['          package-manager-cache: false'] : []),
-    '      - name: Install dependencies',
-    ...runBlock([...dependencyGuard, command]),
+    ...(checkout === null ? [] : ['      - name: Install outboxify', ...runBlock(buildLines(checkout, folder))]),
+    ...(command === null
+      ? []
+      : ['      - name: Install dependencies', ...runBlock([...(checkout === null ? dependencyGuard : []), command])]),
   ];
   return [
     mark,
@@ -106,7 +113,7 @@ export function workflowText(
     'jobs:',
     '  check:',
     ...setUp(install),
-    ...checkStep(secret),
+    ...checkStep(tool, secret),
     '      - name: Show the findings in the code',
     "        if: ${{ !cancelled() && steps.check.outputs.result != '' }}",
     '        continue-on-error: true # a private repository may not have code scanning',
@@ -115,13 +122,13 @@ export function workflowText(
     '          sarif_file: ${{ runner.temp }}/outboxify.sarif',
     '          category: outboxify',
     ...commentStep(),
-    ...(prove === null ? [] : proveJob(setUp(prove.install), prove.command)),
+    ...(prove === null ? [] : proveJob(tool, setUp(prove.install), prove.command)),
     '',
   ].join('\n');
 }
 
 /** A job of its own, because it runs the project's code: it gets neither the secret nor a token that can write. */
-function proveJob(setUp: readonly string[], command: string): readonly string[] {
+function proveJob(tool: string, setUp: readonly string[], command: string): readonly string[] {
   // GitHub would evaluate an expression even in a quoted string.
   const literal = command.replaceAll('${{', () => "${{ '$' }}{{");
   return [
@@ -132,7 +139,7 @@ function proveJob(setUp: readonly string[], command: string): readonly string[] 
     '      - name: Prove',
     '        env:',
     `          TEST_COMMAND: ${JSON.stringify(literal)}`,
-    ...runBlock([`${installedCommand} prove -- "$TEST_COMMAND"`]),
+    ...runBlock([`${tool} prove -- "$TEST_COMMAND"`]),
   ];
 }
 
@@ -141,7 +148,7 @@ function runBlock(lines: readonly string[]): readonly string[] {
 }
 
 /** The only step that gets the database secret. Its output `result` stays empty if the check could not run. */
-function checkStep(secret: string | null): readonly string[] {
+function checkStep(tool: string, secret: string | null): readonly string[] {
   return [
     '      - name: Check',
     '        id: check',
@@ -149,7 +156,7 @@ function checkStep(secret: string | null): readonly string[] {
     '          BASE: ${{ github.base_ref }}',
     ...(secret === null ? [] : [`          DATABASE_URL: \${{ secrets.${secret} }}`]),
     ...runBlock([
-      `check() { ${installedCommand} check --base "origin/$BASE"${secret === null ? '' : databaseFlag('DATABASE_URL')} "$@"; }`,
+      `check() { ${tool} check --base "origin/$BASE"${secret === null ? '' : databaseFlag('DATABASE_URL')} "$@"; }`,
       'code=0',
       'check --format sarif > "$RUNNER_TEMP/outboxify.sarif" || code=$?',
       'if [ "$code" -eq 0 ]; then',

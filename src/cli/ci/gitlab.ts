@@ -2,9 +2,12 @@ import { parseDocument, stringify } from 'yaml';
 import { shellWord } from '../../core/invocation.js';
 import { isObject, toObject } from '../../workspace/json.js';
 import { databaseFlag, mark, nodeLike, type WorkflowInput } from './github.js';
-import { dependencyGuard, installedCommand } from './install.js';
+import { dependencyGuard, toolCommand } from './install.js';
+import { buildLines, type Checkout } from './checkout.js';
 
 export const templateFile = '.gitlab/outboxify.gitlab-ci.yml';
+
+const toolFolder = '$outboxify_dir';
 
 const reportFile = 'outboxify-code-quality.json';
 
@@ -19,10 +22,8 @@ export interface TemplateStyle {
 /** Returns the file that `.gitlab-ci.yml` includes: the check, with its findings in the code quality report. */
 export function templateText(
   { image, stage, hasMergeRequestPipelines }: TemplateStyle,
-  { install, secret, prove }: WorkflowInput,
+  { checkout, install, secret, prove }: WorkflowInput,
 ): string {
-  // A variable of the project reaches every line of the job by its name.
-  const hidden = secret === null ? install : `(unset ${secret}; ${install})`;
   const database = secret === null ? '' : databaseFlag(secret);
   const placement = [
     ...(stage === null ? [] : [`  stage: ${stringify(stage, { version: '1.1', lineWidth: 0 }).trimEnd()}`]),
@@ -40,15 +41,13 @@ export function templateText(
     '  variables:',
     '    GIT_DEPTH: 0',
     '  before_script:',
-    '    - |',
-    ...dependencyGuard.map((line) => `      ${line}`),
-    `    - ${hidden}`,
+    ...installScripts(checkout, install, secret),
     '  script:',
     '    - git fetch --quiet origin "refs/heads/${CI_MERGE_REQUEST_TARGET_BRANCH_NAME:-$CI_DEFAULT_BRANCH}"',
     // GitLab checks out the branch unmerged: against a newer baseline, the target's progress would look like a step back.
     '    - base=$(git merge-base FETCH_HEAD HEAD)',
     '    - |',
-    `      check() { ${installedCommand} check --base "$base"${database} "$@"; }`,
+    `      check() { ${toolCommand(checkout, toolFolder)} check --base "$base"${database} "$@"; }`,
     '      code=0',
     `      check --format gitlab > ${reportFile} || code=$?`,
     '      if [ "$code" -eq 1 ]; then check --format pretty || true; fi',
@@ -57,12 +56,27 @@ export function templateText(
     '    when: always',
     '    reports:',
     `      codequality: ${reportFile}`,
-    ...(prove === null ? [] : ['', 'outboxify-prove:', ...placement, ...proveScripts(prove, secret)]),
+    ...(prove === null ? [] : ['', 'outboxify-prove:', ...placement, ...proveScripts(checkout, prove, secret)]),
     '',
   ].join('\n');
 }
 
+function installScripts(checkout: Checkout | null, install: string | null, secret: string | null): readonly string[] {
+  // A variable of the project reaches every line of the job by its name.
+  const hidden = (line: string): string => (secret === null ? line : `(unset ${secret}; ${line})`);
+  const lines =
+    checkout === null
+      ? dependencyGuard
+      : ['outboxify_dir=$(mktemp -d)', ...buildLines(checkout, toolFolder).map(hidden)];
+  return [
+    '    - |',
+    ...lines.map((line) => `      ${line}`),
+    ...(install === null ? [] : [`    - ${hidden(install)}`]),
+  ];
+}
+
 function proveScripts(
+  checkout: Checkout | null,
   { command, install }: NonNullable<WorkflowInput['prove']>,
   secret: string | null,
 ): readonly string[] {
@@ -70,12 +84,10 @@ function proveScripts(
     '  before_script:',
     // The tests must not write to the database that `check` inspects.
     ...(secret === null ? [] : [`    - unset ${secret}`]),
-    '    - |',
-    ...dependencyGuard.map((line) => `      ${line}`),
-    `    - ${install}`,
+    ...installScripts(checkout, install, null),
     '  script:',
     '    - |',
-    `      ${installedCommand} prove -- ${shellWord(command)}`,
+    `      ${toolCommand(checkout, toolFolder)} prove -- ${shellWord(command)}`,
   ];
 }
 

@@ -16,9 +16,11 @@ import { readInstallation } from './install.js';
 export async function runCi(options: CiOptions): Promise<ExitCode> {
   const { cwd, workspace, out } = await openContext(options);
   const provider = options.provider ?? detect(workspace, cwd);
-  const { command: install, withScripts, warnings } = readInstallation(cwd);
+  const { checkout, command, withScripts, warnings } = readInstallation(cwd);
   const prove = options.prove === undefined ? null : { command: checkedCommand(options.prove), install: withScripts };
-  const input = { install, prove, secret: checkedSecret(options.secret) };
+  // Of the project's dependencies, `check` needs only the drivers of MongoDB and SQLite.
+  const install = checkout === null || options.secret !== undefined ? command : null;
+  const input = { checkout, install, prove, secret: checkedSecret(options.secret) };
   const [file, after] =
     provider === 'github'
       ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
@@ -52,6 +54,10 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
     out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...warnings] }, null, 2));
   else print(outcome, out.print);
   for (const { message } of warnings) out.error(`Warning: ${message}`);
+  if (checkout !== null && !isForeign)
+    out.note(
+      `The job builds outboxify ${checkout.commit.slice(0, 8)} from ${checkout.url}. If that repository is private, give git on the runner access to it.`,
+    );
   if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to create this file.");
   if (outcome.outcome === 'written' && provider === 'gitlab')
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);

@@ -1,13 +1,16 @@
 import type { Reason } from '../../core/outcome.js';
 import { readBytes } from '../../workspace/folder.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { readCheckout, type Checkout } from './checkout.js';
 
-/** How a CI job gets the project's copy of outboxify. */
+/** How a CI job gets outboxify and the project's dependencies. */
 export interface Installation {
-  /** Shell command that installs the dependencies from the lockfile, dev dependencies included. */
-  readonly command: string;
+  /** The commit that the job builds outside the project. Null: the job runs the project's own copy. */
+  readonly checkout: Checkout | null;
+  /** Shell command that installs the dependencies from the lockfile, dev dependencies included. Null: there is nothing to install. */
+  readonly command: string | null;
   /** The same with the packages' install scripts, which tests may need. */
-  readonly withScripts: string;
+  readonly withScripts: string | null;
   /** What the user has to change before the job can pass. */
   readonly warnings: readonly Reason[];
 }
@@ -26,7 +29,9 @@ const managers: readonly PackageManager[] = [
 ];
 
 /** The jobs run the installed file itself, so that no package manager can look the name up. */
-export const installedCommand = 'node_modules/.bin/outboxify';
+export function toolCommand(checkout: Checkout | null, folder: string): string {
+  return checkout === null ? 'node_modules/.bin/outboxify' : `node "${folder}/bin/outboxify.js"`;
+}
 
 /** Shell lines that stop the job with an explanation, before a package manager fails without one. */
 export const dependencyGuard: readonly string[] = [
@@ -54,11 +59,31 @@ export function readInstallation(root: string): Installation {
     .find((value): value is string => typeof value === 'string');
   // A tarball is built already. Without scripts, no code of the dependencies runs in the job.
   const needsBuild = source !== undefined && !/\.(?:tgz|tar\.gz)$/.test(source) && !isRegistryRange(source);
-  return {
-    command: installCommand(manager, { version, lock: lock ?? '', needsBuild }),
-    withScripts: installCommand(manager, { version, lock: lock ?? '', needsBuild: true }),
-    warnings: findWarnings(manager, { hasManifest: manifestText !== null, source, lock }),
+  const checkout = source === undefined ? readCheckout() : null;
+  const install = (runsScripts: boolean): string | null => {
+    if (checkout === null || lock !== null)
+      return installCommand(manager, { version, lock: lock ?? '', needsBuild: runsScripts });
+    return manifestText === null
+      ? null
+      : `npm install --include=dev --no-package-lock${runsScripts ? '' : ' --ignore-scripts'}`;
   };
+  return {
+    checkout,
+    command: install(needsBuild),
+    withScripts: install(true),
+    warnings: checkout?.warnings ?? findWarnings(manager, { hasManifest: manifestText !== null, source, lock }),
+  };
+}
+
+/** Says why a job that was written earlier would fail. */
+export function jobWarnings(root: string, job: string | null): readonly string[] {
+  if (job === null) return [];
+  const { checkout, warnings } = readInstallation(root);
+  const messages = warnings.map(({ message }) => message);
+  if (!job.includes(toolCommand(null, ''))) return checkout !== null && job.includes(checkout.commit) ? messages : [];
+  return checkout === null
+    ? messages
+    : ["The job will fail: it needs outboxify in package.json. Run 'outboxify ci --write' for a job that does not."];
 }
 
 function isRegistryRange(source: string): boolean {
@@ -112,15 +137,10 @@ function findWarnings(
   const add = `${name === 'npm' ? 'npm install' : `${name} add`} -D <tarball or git URL of outboxify>`;
   const finish = `commit package.json and ${lockfile}, and run 'outboxify ci --write' again`;
   const warning = (code: string, message: string): readonly Reason[] => [{ code, message }];
-  if (!hasManifest)
-    return warning(
-      'not-a-dependency',
-      `The job will fail: it runs the project's own copy of outboxify, and the project has no package.json. Run 'npm init --yes' and '${add}', ${finish}.`,
-    );
   if (source === undefined)
     return warning(
       'not-a-dependency',
-      `The job will fail: it runs the project's own copy of outboxify, which is not a dependency in package.json. Run '${add}', ${finish}.`,
+      `The job will fail: it has nowhere to get outboxify from. This copy is not a git clone with a remote 'origin', and the project does not depend on it. Run 'outboxify ci --write' again with a clone whose origin the runner can read. Or run ${hasManifest ? '' : "'npm init --yes' and "}'${add}', ${finish}.`,
     );
   if (isRegistryRange(source))
     return warning(

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { ToolError } from '../../core/errors.js';
@@ -27,6 +29,7 @@ import { analyseProject } from '../analyse.js';
 import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
 import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
+import { parseLooseJson, toObject } from '../../workspace/json.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -71,7 +74,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     {
       file,
       before,
-      after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n`,
+      after: `${JSON.stringify({ $schema: schemaPath(root, before), ...config }, null, 2)}\n`,
     },
     ...sharing.changes,
   ]);
@@ -92,6 +95,14 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;
+}
+
+/** A linked checkout gives no `$schema`, because its path would hold on one machine only. An earlier value is kept. */
+function schemaPath(root: string, before: string | null): string | undefined {
+  const earlier = toObject(parseLooseJson(before ?? '{}'))['$schema'];
+  if (typeof earlier === 'string') return earlier;
+  const installed = './node_modules/outboxify/schemas/config.schema.json';
+  return existsSync(path.join(root, installed)) ? installed : undefined;
 }
 
 /** A library that has generated code stays a service, although its dependencies do not make it one. */

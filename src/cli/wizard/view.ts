@@ -14,7 +14,7 @@ import { toPatch } from '../../workspace/patch.js';
 import { workflowFile } from '../ci/github.js';
 import { templateFile } from '../ci/gitlab.js';
 import { findProviders } from '../ci/index.js';
-import { readInstallation } from '../ci/install.js';
+import { jobWarnings } from '../ci/install.js';
 import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
@@ -55,7 +55,7 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
       return findRefused(progress);
     },
     ci: ciOf(context),
-    ciWarnings: ciOf(context) === 'present' ? readInstallation(context.cwd).warnings.map(({ message }) => message) : [],
+    ciWarnings: jobWarnings(context.cwd, context.workspace.read(workflowFile) ?? context.workspace.read(templateFile)),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
     prepare: async (step, target, answers) => {
