@@ -1,8 +1,5 @@
-#!/usr/bin/env node
-// Prints the table of regressions that the tests make and the check names, for docs/tables.md:
-//   node scripts/caught.mjs          prints it
-//   node scripts/caught.mjs --write  puts it into that page
-import { readFileSync, writeFileSync } from 'node:fs';
+// The table of regressions that the tests make and the check names. reference.mjs puts it into docs/reference.md.
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fixtureTexts } from './fixture-texts.mjs';
 
@@ -16,18 +13,11 @@ const titleOf = (rule) => /^# (.+)/.exec(readFileSync(path.join(root, 'src/check
 
 const rules = [...new Set(expected.flatMap((fixture) => fixture.rules))].filter((rule) => rule !== 'none').sort();
 const row = (...cells) => `| ${cells.map((cell) => cell || '').join(' | ')} |`;
-const table = [
-  `${expected.length - count('none')} regressions, and ${count('none')} harmless variations that must pass:`,
+export const caughtTable = [
+  `The tests run \`check\` on ${expected.length - count('none')} regressions, and ${count('none')} harmless variations that must pass:`,
   '',
   row('Problem', 'Rule', ...Object.values(databases)),
   '|---|---|--:|--:|--:|--:|',
   ...rules.map((rule) => row(titleOf(rule), `\`${rule}\``, ...Object.keys(databases).map((database) => count(rule, database)))),
   row('None (harmless variations)', '', ...Object.keys(databases).map((database) => count('none', database))),
 ].join('\n');
-
-if (process.argv[2] === '--write') {
-  const page = path.join(root, 'docs/tables.md');
-  writeFileSync(page, readFileSync(page, 'utf8').replace(/(<!-- caught -->\n)[^]*?(\n<!-- \/caught -->)/, (_, start, end) => `${start}${table}${end}`));
-} else {
-  process.stdout.write(`${table}\n`);
-}

@@ -1,4 +1,4 @@
-// The SQL fixtures of a database, for the tests and for the table in docs/tables.md.
+// The SQL fixtures of a database, for the tests and for the table in docs/reference.md.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
 import { invocation } from '../core/invocation.js';
 
 /** `outboxify --help`: written by hand, by what people look for. */
@@ -35,7 +35,7 @@ Flags of every command
   --format <format>             pretty, json; scan, check and prove also sarif, github, gitlab; scan markdown, html
   --quiet                       results and errors only
   --no-color                    no colour
-  --no-cache                    parse every file anew
+  --no-cache                    parse and analyse every file again
   --version, --help             'outboxify <command> --help' explains one command
 
 Exit codes: 0 clean or done, 1 findings or a gate that is not met, 2 usage or tool error, 130 cancelled.
@@ -54,7 +54,7 @@ interface CommandText {
   readonly examples: readonly string[];
 }
 
-const texts: Readonly<Record<string, CommandText>> = {
+export const commandTexts: Readonly<Record<string, CommandText>> = {
   scan: {
     usage: 'scan [paths...] [flags]',
     about:
@@ -68,7 +68,8 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   explain: {
     usage: 'explain <finding|handler|subscriber|rule> [flags]',
-    about: 'Shows the path that proves a finding, why it hurts, what the rewrite would do, and why not if it cannot.',
+    about:
+      'Shows the path that proves a finding, why it hurts, what the rewrite would do, and why not if it cannot.\nIt also explains a question, refusal, rule or heuristic by its id.',
     examples: ['explain OrderService.place', 'explain src/order.service.ts:12', 'explain 7f3a2c', 'explain lost-event'],
   },
   init: {
@@ -86,16 +87,12 @@ const texts: Readonly<Record<string, CommandText>> = {
     usage: 'migration outbox|inbox [flags]',
     about:
       "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also joins the pool.\nAn existing table gets what it lacks. A dry run without --write.",
-    examples: [
-      'migration outbox',
-      'migration inbox --service payments --write',
-      'migration outbox --db "$DATABASE_URL" --concurrently --write',
-    ],
+    examples: ['migration outbox', 'migration inbox --service payments --write'],
   },
   rewrite: {
     usage: 'rewrite <handler> --to dual-publish|outbox-only [flags]\n       outboxify rewrite --all [flags]',
     about:
-      'Rewrites one handler, verifies the result, and prints the patch; --write writes it.\nIt may ask a question first (--answer). A rewrite that cannot be verified is refused, with the reason.',
+      'Rewrites one handler, verifies the result, and prints the patch; --write writes it.\nIt may ask a question first (--answer). A rewrite that cannot be verified is refused, with the reason.\nName the handler as Class.method, file#Class.method or file:line, or by the id of a finding.',
     examples: [
       'rewrite OrderService.place --to dual-publish',
       'rewrite OrderService.place --to outbox-only --commit',
@@ -115,7 +112,8 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   inbox: {
     usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
-    about: 'Makes one subscriber process each event once: inbox row, work and acknowledgement in the right order.',
+    about:
+      'Makes one subscriber process each event once: inbox row, work and acknowledgement in the right order.\nName the subscriber by its function, its queue or topic, or file:line.',
     examples: [
       'inbox PaymentsController.onOrderPlaced',
       'inbox PaymentsController.onOrderPlaced --write',
@@ -125,22 +123,20 @@ const texts: Readonly<Record<string, CommandText>> = {
   relay: {
     usage: 'relay [flags]',
     about:
-      "Writes the relay that publishes stored events. Run 'outboxify ops cut-over' before it starts.\nWith --cdc, the connector that takes its place; --switch asks the database (on MySQL and MariaDB also Kafka Connect) whether the one may take over from the other.",
+      "Writes the relay that publishes stored events. Run 'outboxify ops cut-over' before it starts.\nRun it again after you add routes; it keeps the files that you have edited.",
     examples: [
       'relay --service orders',
       'relay --service orders --write',
       'relay --transport kafkajs --write',
       'relay --deploy kubernetes --with ordering,monitoring --write',
       'relay --cdc debezium --write',
-      'relay --switch cdc --db "$DATABASE_URL"',
-      'relay --switch polling --connect http://localhost:8083',
     ],
   },
   update: {
     usage: 'update [flags]',
     about:
       'Replaces the run time, and merges your own generated files with the templates of this version. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
-    examples: ['update', 'update --service orders --write', 'update --join --write'],
+    examples: ['update', 'update --service orders --write'],
   },
   status: {
     usage: 'status [flags]',
@@ -151,7 +147,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   check: {
     usage: 'check [flags]',
     about:
-      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Only --update-baseline writes a file.\nWith --probe, the statements of relay and inbox are tried on a scratch database: on a backlog, with a second relay, and with copies.",
+      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Only --update-baseline writes a file.",
     examples: [
       'check',
       'check --db',
@@ -168,7 +164,8 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   ops: {
     usage: 'ops lag|failed|show|retry|purge|cut-over|parity [ids...] [flags]',
-    about: 'Inspects and maintains the outbox and inbox tables. Rows change only with --write.',
+    about:
+      "Inspects and maintains the outbox and inbox tables. Rows change only with --write.\n'lag' shows the backlog, 'failed' lists failed messages, 'show' prints messages by id, and 'retry' makes failed ones pending again. 'purge' deletes old rows. 'cut-over' closes the rows that were already published directly, before the relay first starts. 'parity' compares stored events with what the inboxes received.",
     examples: [
       'ops lag',
       'ops show 01890a5d-ac96-774b-bcce-b302099a8057',
@@ -179,15 +176,62 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
 };
 
+const commonFlags = 'cwd config quiet no-color no-cache';
+const gitFlags = 'commit branch pr allow-dirty';
+
+/** The flags that a first migration does not need, by command. */
+const advancedFlags: Readonly<Record<string, string>> = {
+  init: 'runtime shared-runtime no-shared-runtime',
+  migration:
+    'table schema key index columns two-columns partial-index partitions traceparent storage form manual upgrade no-tests concurrently db',
+  rewrite: 'force event form integration-event aggregate-type aggregate-id',
+  relay: 'module transport leader force cdc rows switch db connect',
+  update: 'join move-runtime',
+  status: 'connect',
+  check: 'probe scratch',
+  ops: 'unnoted force batch',
+};
+
+/** Sorts the flags of a command into the sections of its help. */
+export function flagGroups(
+  command: Command,
+): Readonly<Record<'usual' | 'git' | 'common' | 'advanced', readonly Option[]>> {
+  const named = (names = ''): readonly Option[] =>
+    command.options.filter((option) => names.split(' ').includes(option.name()));
+  const groups = { git: named(gitFlags), common: named(commonFlags), advanced: named(advancedFlags[command.name()]) };
+  const placed = [...Object.values(groups).flat(), ...named('format')];
+  return { ...groups, usual: [...command.options.filter((option) => !placed.includes(option)), ...named('format')] };
+}
+
+export function describeFlag({ description, argChoices }: Option): string {
+  return argChoices ? `${description} (${argChoices.join(', ')})` : description;
+}
+
 /** `outboxify <command> --help`: the text by hand, the flags from their declarations. */
 export function commandHelp(command: Command): string {
-  const text = texts[command.name()];
+  const text = commandTexts[command.name()];
   if (!text) throw new Error(`no help for the command ${command.name()}`);
   const width = Math.max(...command.options.map(({ flags }) => flags.length));
-  const flags = command.options.map((option) => {
-    const choices = option.argChoices ? ` (${option.argChoices.join(', ')})` : '';
-    return `  ${option.flags.padEnd(width)}  ${option.description}${choices}`;
-  });
-  const examples = text.examples.map((example) => `  $ ${invocation} ${example}`);
-  return `Usage: outboxify ${text.usage}\n\n${text.about}\n\nFlags\n${flags.join('\n')}\n\nExamples\n${examples.join('\n')}\n`;
+  const line = (option: Option): string => `  ${option.flags.padEnd(width)}  ${wrap(describeFlag(option), width + 4)}`;
+  const section = (title: string, lines: readonly string[]): readonly string[] =>
+    lines.length === 0 ? [] : [[title, ...lines].join('\n')];
+  const { usual, git, common, advanced } = flagGroups(command);
+  const parts = [
+    `Usage: outboxify ${text.usage}`,
+    wrap(text.about, 0),
+    ...section('Flags', [...usual, ...git].map(line)),
+    ...section(
+      'Examples',
+      text.examples.map((example) => `  $ ${invocation} ${example}`),
+    ),
+    ...section('Flags of every command', common.map(line)),
+    ...section('Advanced', advanced.map(line)),
+  ];
+  return `${parts.join('\n\n')}\n`;
+}
+
+/** Breaks a text that starts in column `indent` into lines that end by column 110. */
+function wrap(text: string, indent: number): string {
+  const lines = text.match(new RegExp(`\\S.{0,${109 - indent}}(?=\\s|$)|\\S+`, 'g')) ?? [];
+  return lines.join(`\n${' '.repeat(indent)}`);
 }

@@ -39,7 +39,10 @@ export function createProgram(done: (code: ExitCode) => void, commands: Commands
   addOperating(program, commands, run);
   for (const command of program.commands) if (writingCommands.includes(command.name())) addGitFlags(command);
   for (const command of [program, ...program.commands.filter((each) => commandsWithGates.includes(each.name()))])
-    command.option('--subscribers <file...>', "'scan --format json' files of repositories with more subscribers");
+    command.option(
+      '--subscribers <file...>',
+      "output of 'scan --format json' from other repositories, whose subscribers the gates must check too",
+    );
   for (const command of program.commands) command.configureHelp({ formatHelp: () => commandHelp(command) });
   for (const command of [program, ...program.commands]) {
     // Errors are thrown and printed in one place, with the exit code of a usage error.
@@ -85,19 +88,28 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     .option('--output <file>', 'file of the plan (default: OUTBOX-MIGRATION.md)')
     .action(run(commands.plan));
   common(database(program.command('status')), dataFormats)
-    .option('--connect <url>', 'address of Kafka Connect, for --record with a connector on MySQL or MariaDB')
-    .option('--record', 'keep what the database says as evidence')
+    .option(
+      '--connect <url>',
+      'address of Kafka Connect, which --record needs to check a Debezium connector on MySQL or MariaDB',
+    )
+    .option(
+      '--record',
+      "save the database's figures in .outboxify/evidence.json; the gate before outbox-only accepts them for a week",
+    )
     .action(run(commands.status));
   common(program.command('check'), problemFormats)
     .option(
       '--db [url]',
-      "check the tables as well; without a connection string, those that the project's own settings name",
+      "also check the tables of this database; without a URL, the one in the environment, .env or the ORM's settings",
     )
-    .option('--service <name>', 'service whose database is meant')
-    .option('--base <ref>', 'git revision whose baseline counts')
-    .option('--update-baseline', 'accept the findings of today')
-    .option('--probe', 'try the statements of relay and inbox on a scratch database; it is left as it was')
-    .option('--scratch', 'probe although the tables have rows')
+    .option('--service <name>', 'in a monorepo, the service whose database to use')
+    .option('--base <ref>', 'use the baseline of this git revision, so that a branch cannot accept its own dual write')
+    .option('--update-baseline', 'accept the current findings, so that only new ones fail the check')
+    .option(
+      '--probe',
+      "with --db: run the relay's and inbox's statements on a scratch database, with a backlog, a second relay and duplicates; the database is left as it was",
+    )
+    .option('--scratch', 'let --probe run even if the tables have rows')
     .action(run(commands.check));
   common(program.command('prove').argument('[words...]', "handlers, then '--' and the command"), problemFormats)
     .option('--reset <command>', 'shell command that restores the data between the passes')
@@ -110,10 +122,13 @@ function addReading(program: Command, commands: Commands, run: Run): void {
 
 function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('init'), dataFormats)
-    .option('--force', 'replace an existing outboxify.json')
+    .option('--force', 'detect the services again and overwrite outboxify.json, keeping its other settings')
     .addOption(databaseOption())
     .addOption(
-      new Option('--runtime <kind>', 'copy the run time, or depend on it')
+      new Option(
+        '--runtime <kind>',
+        'copy the Node run time into the project (the default), or depend on it as a package; choose before the first migration',
+      )
         .choices(['copy', 'package'])
         .conflicts('sharedRuntime'),
     )
@@ -123,60 +138,113 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)
     .option('--write', 'write the file; without it, print the patch')
-    .addOption(new Option('--provider <provider>', 'where the repository is').choices(['github', 'gitlab']))
-    .option('--secret <name>', 'name of the secret with the connection string, to check the tables as well')
-    .option('--prove <command>', "add a job that runs 'prove' with this test command")
+    .addOption(
+      new Option('--provider <provider>', 'CI system; by default the one that the project has files for').choices([
+        'github',
+        'gitlab',
+      ]),
+    )
+    .option(
+      '--secret <name>',
+      "name of the CI secret that holds a connection string; the job then also checks that database's tables",
+    )
+    .option(
+      '--prove <command>',
+      "add a job that runs 'prove' with this test command, which has to start its own database and broker",
+    )
     .action(run(commands.ci));
   change(program.command('rewrite').argument('[handler]', 'Class.method, file:line, or the id of a finding'))
-    .addOption(new Option('--to <stage>', 'stage to bring the handler to').choices(['dual-publish', 'outbox-only']))
-    .option('--force <why>', 'pass a gate that is not met, and say why')
-    .option('--db <url>', 'connection string, for the gate of outbox-only')
+    .addOption(
+      new Option(
+        '--to <stage>',
+        'next stage: first store the event and still publish it, later leave publishing to the relay',
+      ).choices(['dual-publish', 'outbox-only']),
+    )
+    .option('--force <why>', 'override a gate that is not met, giving the reason')
+    .option('--db <url>', 'database whose live figures the gate before outbox-only should use')
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
-    .option('--accept <id>', 'accept the list of risks with this id; repeatable', appendValue)
-    .option('--event <name>', 'message type')
-    .addOption(new Option('--form <form>', 'form of a dual-publish rewrite').choices(['explicit', 'captured']))
-    .option('--integration-event', 'Symfony: relay a generated class of primitives')
-    .option('--aggregate-type <name>', 'aggregate type')
-    .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
+    .option('--accept <id>', 'accept a list of risks, by the id that is printed below it; repeatable', appendValue)
+    .option('--event <name>', 'message type to store the event under; by default it is taken from the code')
+    .addOption(
+      new Option(
+        '--form <form>',
+        "write out the transaction and a call of 'store', or wrap the existing code in a scope; by default outboxify chooses",
+      ).choices(['explicit', 'captured']),
+    )
+    .option(
+      '--integration-event',
+      'Symfony: have the relay send a generated class of primitive values instead of the original message',
+    )
+    .option(
+      '--aggregate-type <name>',
+      "explicit form: type of the event's aggregate, such as Order; by default it is inferred",
+    )
+    .option(
+      '--aggregate-id <expression>',
+      "explicit form: expression for the aggregate's id, such as order.id; by default it is inferred",
+    )
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
   change(program.command('inbox').argument('[subscriber]', 'Class.method, or file:line'))
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
-    .option('--accept <id>', 'accept the list of risks with this id; repeatable', appendValue)
-    .option('--idempotent <reason>', 'mark the subscriber as one that needs no inbox, and say why')
+    .option('--accept <id>', 'accept a list of risks, by the id that is printed below it; repeatable', appendValue)
+    .option(
+      '--idempotent <reason>',
+      'add no inbox, only a comment that says why duplicates are harmless; the gates accept it',
+    )
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
-    .option('--service <name>', 'service to write for')
-    .option('--module <file#class>', "the application's root module")
-    .option('--transport <name...>', 'clients of brokers that it is to have, besides those of the routes')
+    .option('--service <name>', 'in a monorepo, the service to generate this for')
+    .option('--module <file#class>', 'root module of the Nest application, if it is not detected')
+    .option('--transport <name...>', 'Node: add publishers that no route needs yet, such as kafkajs')
     .addOption(
-      new Option('--leader <server>', 'where relays can agree on which one works, besides the outbox').choices(
+      new Option('--leader <server>', 'add leader election through this server; etcd is for Node only').choices(
         leaderServers,
       ),
     )
-    .addOption(new Option('--deploy <manager>', 'process manager to write units for').choices(processManagers))
-    .option('--with <parts...>', 'optional parts to add, such as ordering or monitoring', toNames)
-    .option('--force <why>', 'pass a gate that is not met, and say why')
     .addOption(
-      new Option('--cdc <tool>', "a connector that reads the database's log, in place of the relay").choices([
+      new Option(
+        '--deploy <manager>',
+        'write deployment files for this process manager; by default the one that the repository uses',
+      ).choices(processManagers),
+    )
+    .option(
+      '--with <parts...>',
+      'add optional parts: ordering, leader, wake-up, low-priority, module, monitoring',
+      toNames,
+    )
+    .option('--force <why>', 'override a gate that is not met, giving the reason')
+    .addOption(
+      new Option('--cdc <tool>', "instead of the relay, write a connector that reads the database's log").choices([
         'debezium',
       ]),
     )
-    .addOption(new Option('--rows <fate>', 'with --cdc: what becomes of stored rows').choices(['keep', 'delete']))
     .addOption(
-      new Option('--switch <to>', 'ask whether relay or connector may take over from the other').choices([
-        'polling',
-        'cdc',
-      ]),
+      new Option(
+        '--rows <fate>',
+        'with --cdc: keep stored rows (the default), or on PostgreSQL delete them with a trigger',
+      ).choices(['keep', 'delete']),
+    )
+    .addOption(
+      new Option(
+        '--switch <to>',
+        'check whether the polling relay or the connector can take over from the other',
+      ).choices(['polling', 'cdc']),
     )
     .option('--db <url>', 'connection string, for --switch')
     .option('--connect <url>', 'address of Kafka Connect, for --switch on MySQL and MariaDB')
     .action(run(commands.relay));
   common(program.command('update'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
-    .option('--service <name>', 'the one service whose code is updated')
-    .option('--join', 'also join the connection pool, and take the calls of enlist out')
-    .option('--move-runtime', "move the run time of an earlier release apart from the team's files")
+    .option('--service <name>', 'update only this service')
+    .option(
+      '--join',
+      "also join the connection pool, so that every query in a scope uses its transaction, and remove the calls of 'enlist'",
+    )
+    .option(
+      '--move-runtime',
+      "move the run time out of an earlier release's flat outbox folder, into a folder of its own",
+    )
     .option('--overwrite', 'replace files of the run time even if they were edited')
     .action(run(commands.update));
 }
@@ -188,44 +256,55 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
   )
     .option('--write', 'write the files; without it, print the patch')
     .option('--name <name>', 'name of the migration')
-    .addOption(new Option('--tool <tool>', 'migration tool, where several are used').choices([...migrationToolIds]))
-    .addOption(databaseOption())
-    .option('--service <name>', 'service to write for')
-    .option('--table <name>', 'name of the table')
-    .option('--schema <name>', 'schema of the tables')
-    .option('--key <name>', 'name of the primary key')
-    .option('--index <name>', 'name of the index')
     .addOption(
-      new Option('--columns <names>', "names of the columns: ours, or those of Debezium's event router").choices([
-        'usual',
-        'debezium',
-      ]),
+      new Option(
+        '--tool <tool>',
+        "migration tool, if the project has several or none; 'sql' writes a plain SQL file",
+      ).choices([...migrationToolIds]),
     )
-    .option('--two-columns', 'index over status and time alone')
-    .option('--partial-index', 'index without what was sent (PostgreSQL)')
+    .addOption(databaseOption())
+    .option('--service <name>', 'in a monorepo, the service to generate this for')
+    .option('--table <name>', 'name of the table (default: outbox or inbox)')
+    .option('--schema <name>', 'database schema that holds both tables')
+    .option('--key <name>', 'name of the primary key')
+    .option('--index <name>', 'name of the outbox index that the relay uses')
+    .addOption(
+      new Option(
+        '--columns <names>',
+        "column names; 'debezium' uses aggregatetype, aggregateid and type, as its outbox event router expects",
+      ).choices(['usual', 'debezium']),
+    )
+    .option('--two-columns', 'index only status and occurred_at, without available_at')
+    .option(
+      '--partial-index',
+      "PostgreSQL: leave sent rows out of the index; it stays small, but 'ops purge' and 'status' scan the table for them",
+    )
     .addOption(
       new Option(
         '--partitions <by>',
-        'a partition for each day, made by a procedure of the migration or by pg_partman',
+        "partition the outbox by day: through the procedure 'rotate_outbox', which you call daily, or through pg_partman 5 in the schema 'partman'",
       ).choices(['procedure', 'pg_partman']),
     )
-    .option('--traceparent', 'a column for the trace in which an event was stored; the relay sends it on')
+    .option(
+      '--traceparent',
+      'add a W3C Trace Context column, which is filled if the service has OpenTelemetry, and which the relay forwards',
+    )
     .option(
       '--storage <parameters>',
       'storage parameters of PostgreSQL, such as fillfactor=80,autovacuum_vacuum_threshold=500',
       toStorage,
     )
     .addOption(
-      new Option('--form <form>', 'form of the rewrites; explicit leaves the pool unjoined').choices([
-        'explicit',
-        'captured',
-      ]),
+      new Option(
+        '--form <form>',
+        "form that this service's rewrites try first; 'explicit' does not join the connection pool",
+      ).choices(['explicit', 'captured']),
     )
-    .option('--manual', 'also write store or isFirstDelivery, for code that you change by hand')
+    .option('--manual', "Node: also generate 'store' or 'isFirstDelivery', for code that you change by hand")
     .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
-    .option('--no-tests', 'without the test that runs on a database of yours')
-    .option('--concurrently', 'make the index of a table that is in use without a lock on it (PostgreSQL)')
-    .option('--db <url>', 'connection string of a database that has the table: what it lacks is added')
+    .option('--no-tests', 'do not generate the test that checks the code against your database')
+    .option('--concurrently', 'PostgreSQL: build the index of an existing table without blocking writes')
+    .option('--db <url>', 'database that already has the table; the migration adds only what it lacks')
     .action((role, { table: tableName, tests, ...options }) =>
       run(commands.migration)({
         ...options,
@@ -242,50 +321,73 @@ function addOperating(program: Command, commands: Commands, run: Run): void {
     database(program.command('ops').addArgument(action).argument('[ids...]', 'ids of messages, for show and retry')),
     dataFormats,
   )
-    .option('--all', 'every failed message, for retry')
+    .option('--all', 'retry: every failed message')
     .option('--type <message-type>', 'only messages of this type')
-    .option('--before <instant>', 'instant of the cut-over, ISO 8601', toInstant)
+    .option(
+      '--before <instant>',
+      'cut-over: handle the rows stored before this time, such as 2026-03-01T12:00:00Z (default: the recorded cut-over, or now)',
+      toInstant,
+    )
     .addOption(
-      new Option('--unnoted <choice>', 'what the cut-over does with rows that have no note of their send').choices([
-        'close',
-        'deliver',
-      ]),
+      new Option(
+        '--unnoted <choice>',
+        'cut-over: for rows that do not show whether they were sent, count them as sent, which can lose an event, or have the relay send them',
+      ).choices(['close', 'deliver']),
     )
     .option('--force <why>', 'override the gate of the cut-over, and record the reason')
-    .option('--days <n>', 'age from which rows are purged, or days to look back for parity', toCount)
-    .option('--inbox-db <url...>', 'databases of subscribers, for parity')
-    .option('--message-days <n>', 'days that the broker keeps a message, for the inbox', toCount)
-    .option('--retry-days <n>', 'days over which a message is repeated, for the inbox', toCount)
-    .option('--batch <n>', 'rows in one transaction', toCount)
-    .option('--limit <n>', 'list, or look at, so many rows at most', toCount)
-    .addOption(new Option('--table <table>', 'table to purge').choices(['outbox', 'inbox']))
+    .option(
+      '--days <n>',
+      'purge: days to keep rows (outbox: 7 to 30, default 14); parity: days to look back (default: 7)',
+      toCount,
+    )
+    .option('--inbox-db <url...>', "parity: connection strings of the subscribers' databases")
+    .option(
+      '--message-days <n>',
+      'purge, required for the inbox: days that the broker keeps a message, dead-letter queues included',
+      toCount,
+    )
+    .option(
+      '--retry-days <n>',
+      'purge, required for the inbox: longest period in days over which a message is retried',
+      toCount,
+    )
+    .option('--batch <n>', 'rows to change in each transaction (default: 1000, at most 10000)', toCount)
+    .option(
+      '--limit <n>',
+      "most rows that 'failed' lists (default: 50) or 'parity' compares (default: 100000)",
+      toCount,
+    )
+    .addOption(new Option('--table <table>', 'purge: the table, by default the outbox').choices(['outbox', 'inbox']))
     .option('--write', 'change rows; without it, count them')
     .action((name, ids, options) => run(commands.ops)({ ...options, action: name, ids }));
 }
 
 function common(command: Command, accepted: readonly Format[]): Command {
   return command
-    .option('--cwd <dir>', 'directory of the project')
+    .option('--cwd <dir>', 'directory of the project (default: the current one)')
     .option('--config <file>', 'configuration file (default: outboxify.json)')
     .addOption(new Option('--format <format>', 'output format').choices(accepted).default('pretty'))
     .option('--quiet', 'print results and errors only')
     .option('--no-color', 'no colour')
-    .option('--no-cache', 'parse every file anew');
+    .option('--no-cache', 'parse and analyse every file again');
 }
 
 function database(command: Command): Command {
   return command
-    .option('--db <url>', 'connection string')
-    .option('--service <name>', 'service whose database is meant');
+    .option('--db <url>', "connection string (default: the one in the environment, .env or the ORM's settings)")
+    .option('--service <name>', 'in a monorepo, the service whose database to use');
 }
 
 function change(command: Command): Command {
   return common(command, dataFormats)
     .option('--write', 'write the files; without it, print the patch')
-    .option('--all', 'one branch for each that is due; without --branch or --pr, a preview')
+    .option(
+      '--all',
+      'make every change that is ready, each on its own branch; without --branch or --pr, only list them',
+    )
     .option('--max <n>', 'with --all: make at most this many branches', toCount)
     .option('--service <name>', 'with --all: only this service')
-    .option('--undo', 'restore the files as they were before the rewrite');
+    .option('--undo', 'take the rewrite back, from its record in .outboxify/undo');
 }
 
 const writingCommands = [
@@ -304,14 +406,14 @@ const writingCommands = [
 
 function databaseOption(): Option {
   const databases = ['postgresql', 'mysql', 'mariadb', 'sqlite'];
-  return new Option('--database <database>', 'database, where the drivers do not tell').choices(databases);
+  return new Option('--database <database>', 'kind of database, if it cannot be detected').choices(databases);
 }
 
 function addGitFlags(command: Command): void {
   command
     .option('--commit', 'write the files and commit them')
     .option('--branch [name]', 'commit on a new branch (default name: outboxify/…)')
-    .option('--pr', 'commit on a branch, push it and open a pull request')
+    .option('--pr', 'commit on a branch, push it, and open a pull request with gh or glab')
     .option('--allow-dirty', 'commit even if other files have uncommitted changes');
 }
 

@@ -19,7 +19,11 @@ export function byWords<Id extends string>(
   return { id, words, test: (name) => all.has(name) };
 }
 
-/** The rules that can hide a finding, each with what it assumes. `disabledHeuristics` in outboxify.json turns them off. */
+/**
+ * The rules that can hide a finding, each with what it assumes. `disabledHeuristics` in outboxify.json turns them off.
+ * Define a new one in `analysis/heuristics/` or a frontend's `heuristics.ts`, test names with `applies`, and add its id here,
+ * to `schemas/config.schema.json` and to `test/scan/heuristics.test.ts`.
+ */
 export const assumptions = {
   'cache-table': "A table such as 'cache_entries' is a cache, and no event announces its changes.",
   'rate-limit-table': "A table such as 'rate_limits' only counts requests.",

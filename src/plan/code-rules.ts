@@ -43,7 +43,7 @@ export const fileNotRead: CodeRule = {
   title: 'A file that could not be read',
   severity: 'error',
   problem:
-    "The file does not parse, as with the marks of a merge conflict, or can't be opened. What it writes and publishes is unknown, so the check says nothing about it.",
+    "The file does not parse, as with the marks of a merge conflict, or can't be opened, or the analysis of one of its functions failed. What it writes and publishes is unknown, so the check says nothing about it.",
   solution: 'Fix the file. If it is not your code, list it under `exclude` in `outboxify.json`.',
 };
 
@@ -80,7 +80,7 @@ export const poolNotJoined: CodeRule = {
   title: 'A service has scopes, and its pool is not joined',
   severity: 'warning',
   problem:
-    'Without `joinPool`, a query below `withOutbox` or `withInbox` takes part only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection.',
+    'Without `joinPool`, a query below `withOutbox` or `withInbox` takes part only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection. Replicas have to be joined too.',
   solution: 'Run `outboxify update --join --write`.',
 };
 
@@ -161,7 +161,8 @@ export const missingRoute: CodeRule = {
   id: 'missing-route',
   title: 'A stored event has no route',
   severity: 'error',
-  problem: 'The code stores an event whose type has no route that the relay knows, so its rows stay pending.',
+  problem:
+    'The code stores an event whose type has no route that the relay knows, so its rows stay pending. No baseline accepts this. It is a warning if the type is computed or its route is `unresolved`.',
   solution:
     'Add a route for the type: to `routes.ts`, to `routes/` for a captured message, or to `Routes/` in PHP. After adding a file to `routes/`, run `outboxify relay --write`.',
 };
@@ -171,7 +172,7 @@ export const writeOutsideInbox: CodeRule = {
   title: 'A subscriber writes outside its inbox',
   severity: 'error',
   problem:
-    'A subscriber asks the inbox, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it.',
+    'A subscriber asks the inbox, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it. No baseline accepts this.',
   solution:
     'Move the write into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction. If repeating it is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
 };

@@ -16,6 +16,7 @@ import { createStyle } from '../../src/report/text.js';
 import { defaultConfig, parseConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { unlistedHeuristics } from '../../src/cli/explain/rules.js';
 
 /** A folder in `fixtures/scan`, or the files of a project. */
 type Project = string | Readonly<Record<string, string>>;
@@ -156,7 +157,10 @@ describe('a heuristic that can hide a finding', () => {
 
   test('has a case here, a row in the docs and a place in the schema', () => {
     expect([...new Set([...shown, ...notShown].map(([id]) => id))]).toEqual(heuristicIds);
-    const rows = readFileSync('docs/heuristics.md', 'utf8')
+    expect(unlistedHeuristics).toEqual(new Set(notShown.map(([id]) => id)));
+    const rows = readFileSync('docs/reference.md', 'utf8')
+      .split(/^## /m)
+      .find((section) => section.startsWith('Heuristics'))!
       .replaceAll('`', "'")
       .match(/^\| '.*/gm);
     expect(rows).toEqual(heuristicIds.map((id) => `| '${id}' | ${assumptions[id]} |`));

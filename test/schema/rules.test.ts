@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
@@ -35,12 +34,5 @@ describe('rules of the schema check', () => {
     // What sessions do is tried in test/services/schema-server.test.ts, and probes in schema-probe.test.ts.
     const elsewhere = ['old-snapshot', 'sql-mode', ...probeRules.map(({ id }) => id)];
     expect(schemaRules.map(({ id }) => id).filter((id) => !reported.has(id))).toEqual(elsewhere);
-  });
-
-  it('are in docs/tables.md as the fixtures have them (node scripts/caught.mjs --write)', () => {
-    const table = execFileSync(process.execPath, ['scripts/caught.mjs'], { encoding: 'utf8' });
-    expect(readFileSync('docs/tables.md', 'utf8').replaceAll('\r\n', '\n')).toContain(
-      `<!-- caught -->\n${table}<!-- /caught -->`,
-    );
   });
 });

@@ -9,7 +9,7 @@ import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, isProject, openContext, type CommandContext } from '../context.js';
 import type { ExplainOptions } from '../options.js';
 import { createPreview, type PreviewOf } from './preview.js';
-import { findQuestionKind, findRule, ruleIds, type ExplainedRule } from './rules.js';
+import { findQuestionKind, findRule, otherMeanings, ruleIds, type ExplainedRule } from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
 import { findProof } from '../rewrite/proof.js';
@@ -46,7 +46,8 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
 }
 
 function printRule({ out }: CommandContext, { format }: ExplainOptions, rule: ExplainedRule): ExitCode {
-  out.print(format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : ruleText(rule, out.style));
+  const text = [rule, ...otherMeanings(rule)].map((each) => ruleText(each, out.style)).join('\n\n');
+  out.print(format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : text);
   return exitCode.ok;
 }
 

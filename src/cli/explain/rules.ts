@@ -8,6 +8,10 @@ import { refusalReasons } from '../../rewrite/engine/reasons.js';
 import { mongodbRules } from '../../check/schema/mongodb/check.js';
 import { readRulePage } from '../../check/schema/rule-page.js';
 import { schemaRules } from '../../check/schema/rules.js';
+import { assumptions, heuristicIds, type HeuristicId } from '../../core/heuristic.js';
+import type { Problem } from '../../core/problem.js';
+import { questionDetails } from './question-details.js';
+import { refusalDetails } from './refusal-details.js';
 
 /** A rule, reason or stage that `explain` knows by its id. */
 export interface ExplainedRule {
@@ -16,6 +20,7 @@ export interface ExplainedRule {
     | 'finding'
     | 'safe publish'
     | 'stage'
+    | 'heuristic'
     | 'refusal of a rewrite'
     | 'gate that is not met'
     | 'rule of check'
@@ -24,6 +29,9 @@ export interface ExplainedRule {
   readonly text: string;
   readonly pain: string | null;
   readonly cure: string | null;
+  readonly severity?: Problem['severity'];
+  /** Further paragraphs. */
+  readonly details?: readonly string[];
   /** The kind of question that has this id. A refusal can have the same one. */
   readonly question?: QuestionKind;
 }
@@ -45,7 +53,15 @@ export function findQuestionKind(id: string): ExplainedRule | null {
   const question = questionKinds.get(id);
   return question === undefined
     ? null
-    : { id, group: 'question of a rewrite', text: question.about, pain: null, cure: null, question };
+    : {
+        id,
+        group: 'question of a rewrite',
+        text: question.about,
+        pain: null,
+        cure: null,
+        question,
+        details: questionDetails[id] ?? [],
+      };
 }
 
 export function ruleIds(): readonly string[] {
@@ -53,12 +69,35 @@ export function ruleIds(): readonly string[] {
 }
 
 /** Rules that have a page of their own, and the room it is in. */
-const pagedRules = [
+export const pagedRules = [
   ...schemaRules.map(({ id, title }) => ({ id, title, room: 'schema' })),
   ...outboxRules.map(({ id, title }) => ({ id, title, room: 'outboxes' })),
 ];
 
-function allRules(): readonly ExplainedRule[] {
+/** Heuristics that apply before writes and publishes are paired. */
+export const unlistedHeuristics: ReadonlySet<HeuristicId> = new Set([
+  'cache-or-logger',
+  'socket-object',
+  'throwing-function',
+  'test-file',
+  'docs-folder',
+]);
+
+function explainHeuristic(id: HeuristicId): ExplainedRule {
+  const where = unlistedHeuristics.has(id)
+    ? 'Such a heuristic applies before writes and publishes are paired. A publish that it hides is in no list, and one next to a hidden write is safe with `no-write`. To see what it hides, turn it off and scan again. Without `test-file`, list your real tests under `exclude`.'
+    : 'A publish that such a heuristic hides is listed as safe, with the id in the field `heuristic` of `scan --format json`. If several apply, the next one is shown when you turn the first off. A publish that is unresolved, or a finding with another write, shows no id.';
+  const cure = `If that is wrong in your project, add "${id}" to "disabledHeuristics" in outboxify.json.`;
+  return { id, group: 'heuristic', text: assumptions[id], pain: null, cure, details: [where] };
+}
+
+/** Returns the rules of other groups that have the same id. */
+export function otherMeanings({ id, group }: ExplainedRule): readonly ExplainedRule[] {
+  return allRules().filter((rule) => rule.id === id && rule.group !== group);
+}
+
+/** Returns all rules that have no page of their own. */
+export function allRules(): readonly ExplainedRule[] {
   return [
     ...Object.values(findingRules).map(({ id, problem, pain, cure }): ExplainedRule => ({
       id,
@@ -69,11 +108,16 @@ function allRules(): readonly ExplainedRule[] {
     })),
     ...plain('safe publish', safeReasons),
     ...plain('stage', stageTexts),
-    ...plain('refusal of a rewrite', refusalReasons),
+    ...plain('refusal of a rewrite', refusalReasons).map((rule) => ({
+      ...rule,
+      details: refusalDetails[rule.id] ?? [],
+    })),
     ...plain('gate that is not met', gateReasons),
+    ...heuristicIds.map(explainHeuristic),
     ...plain('rule of check', mongodbRules),
-    ...[...codeRules, ...proofRules].map(({ id, title, problem, solution }, index): ExplainedRule => ({
+    ...[...codeRules, ...proofRules].map(({ id, title, severity, problem, solution }, index): ExplainedRule => ({
       id,
+      severity,
       group: index < codeRules.length ? 'rule of check' : 'result of prove',
       text: `${title}.`,
       pain: problem,

@@ -8,6 +8,7 @@ import { cut, pad, printable, type TextStyle } from '../../report/text.js';
 import { decisionLines } from '../rewrite/question-lines.js';
 import type { Preview } from './preview.js';
 import type { ExplainedRule } from './rules.js';
+import { questionDetails } from './question-details.js';
 
 const entryTexts: Readonly<Record<Entry, string>> = {
   http: 'called by HTTP requests',
@@ -47,12 +48,16 @@ export function findingText(finding: Finding, { style, rewrite, subject, proof }
   ].join('\n\n');
 }
 
-export function ruleText({ id, group, text, pain, cure, question }: ExplainedRule, style: TextStyle): string {
-  const parts = [`${style.bold(id)}  ${style.dim(group)}`, text];
+export function ruleText(
+  { id, group, text, pain, cure, question, details = [] }: ExplainedRule,
+  style: TextStyle,
+): string {
+  const parts = [`${style.bold(id)}  ${style.dim(group)}`, text, ...details];
   if (pain !== null) parts.push(section('Why it hurts', [pain], style));
   if (cure !== null) parts.push(section('What to do', [cure], style));
   if (question !== undefined) {
-    if (group !== 'question of a rewrite') parts.push(section('As a question', [question.about], style));
+    if (group !== 'question of a rewrite')
+      parts.push(section('As a question', [question.about, ...(questionDetails[id] ?? [])], style));
     parts.push(section('Example', question.example, style), section('Choices', [question.choices.join(', ')], style));
   }
   return parts.join('\n\n');

@@ -1,0 +1,87 @@
+/** The paragraphs that `explain` adds to a kind of question: when it is asked, and what each choice costs. */
+export const questionDetails: Readonly<Record<string, readonly string[]>> = {
+  external: [
+    'With `after`, a rollback or a crash skips the call, and the relay does not wait for it. With `inside`, a crash undoes the write but not the call, so a retry repeats it. With `commit-before`, the event commits only with the writes after the call. One answer about a call in a shared function serves every handler that reaches it.',
+    '`after` is not offered for a call in a `finally`. `inside` is not offered for a call that records progress, such as `updateData` of a job. `commit-before` is offered only if a write and then a publish follow the call, and in Node it needs a joined pool.',
+    'In a subscriber, `commit-before` is not offered if the work acknowledges the message, or if a `catch` could take the error of `commitSoFar` and go on to an external call. Nor is it offered if a second delivery could skip the rest of the work, as with `if (!claimed) return`: that delivery would record the message as processed, and the rest would never run. Avoid these shapes when you edit such a subscriber.',
+    'If a read of a cache decides whether the call runs or which keys it clears, as in `if (await cache.get(key)) await cache.del(key)`, one answer moves both. Otherwise another request could cache the old row between the read and the commit. Reads are recognised by names such as `get`, `exists` and `keys`, and followed through variables, loops, `&&` and early exits. `after` is not offered if the moved block would hold a query, a publish, a `throw` or an unrelated call, or would change a variable outside it.',
+    'In PHP, the question covers HTTP, mail, files, cache invalidation, `sleep` and unknown packages, and calls with only one choice share a question. Calls are recognised by class and method, so read the patch for others, such as one behind a callable. A call is not moved after the commit if its result is used, if a `catch` or a redelivery handles its failure, or if the scope goes on to write, change an object, read the cleared cache or make another external call.',
+  ],
+  database: [
+    'Answer `yes` if the queries use the joined pool, or in PHP the default connection. For a library, all applications that run it must use one database. With a database for each tenant, each needs the tables and a relay.',
+    'In Node, a handler is not held up merely because the source does not show its pool: the pull request lists that under "Deploy first". The question is asked for a subscriber, and where the source points to another pool.',
+  ],
+  connection: [
+    'This holds up no rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
+  ],
+  'event-id': [
+    'Answer `yes` if the field identifies the message, and otherwise rename it first. In Node, `inbox` asks if the subscriber mentions the field, but not if only a function that it calls does.',
+  ],
+  subscriptions: [
+    'This happens with a loop, a factory or a base class. Answer `yes` if each event reaches only one of the subscriptions. Otherwise give each its own function.',
+  ],
+  entry: ['Answer `yes` if the relay may repeat the call of the wrapper.'],
+  loader: ['Answer `yes` if each request has its own loader.'],
+  callback: ['Answer `yes` if the function only calls its callback and waits for it.'],
+  'request-context': ['Answer `yes` if the code always runs in a RequestContext or on a fork.'],
+  extension: ['Answer `yes` if these queries use another client.'],
+  'http-driver': ['Answer `yes` if these queries use another driver.'],
+  'single-connection': ['Answer `yes` if these queries use another client.'],
+  'kysely-object': ['Answer `yes` if all queries start from one Kysely object.'],
+  model: ['Answer `yes` if it is a Sequelize or Mongoose model, or a MongoDB collection.'],
+  collection: ['Answer `yes` if the collection is neither.'],
+  visibility: [
+    'It is asked if a later read counts the written table, or searches it and does more than return or log the rows. In PHP, it is asked if a read counts the table or a collection of its entities, calls `findBy`, or searches after an insert; in a `postFlush` listener, for every read that is not by id.',
+  ],
+  isolation: ['READ COMMITTED needs the binlog format ROW or MIXED.'],
+  effect: [
+    'With `record-after`, a crash can repeat the effect. With `record-before` (Node only), a crash can lose it. `idempotent` marks the subscriber as safe to repeat, and adds no inbox.',
+  ],
+  'other-database': [
+    'With `yes`, the write stays outside the transaction and gets an `outboxify-ignore` comment. A crash can repeat it.',
+  ],
+  retry: ['Answer `yes` if a retry makes every write of the first attempt.'],
+  swallowed: ['`roll-back` undoes those writes, and the message does not come again. `keep` commits them.'],
+  throw: [
+    '`roll-back` undoes the write. `keep` commits the work so far, which can leave a write without its event, as today. The question also covers assertions, a write that bypasses its transaction, and in PHP a write in a `finally`.',
+  ],
+  failure: ['With `roll-back`, the error fails the handler. `keep` commits the write without its event.'],
+  order: [
+    'It is asked if that write is the first one, or appears to record the send. Otherwise the rewrite only adds a note.',
+  ],
+  duplicates: [
+    'No inbox can recognise the copy of a message that is sent without Messenger. Answer `yes` if its consumers tolerate duplicates.',
+  ],
+  'sns-structure': ['Answer `yes` if every subscriber that must drop duplicates gets a JSON object.'],
+  consumer: ['Answer `yes` if all consumers have the class `EventIdStamp`.'],
+  'integration-event': ['Answer `yes` if middleware, serializers and other applications are ready for the new class.'],
+  'replica-set': [
+    'This holds up no rewrite. The pull request lists it under "Deploy first" unless the source or a Compose file shows a replica set, and `check --db` tests it.',
+  ],
+  commit: ['Answer `throw` if a caller handles that error. It is not asked if the error can be passed to `next`.'],
+  closed: [
+    'Answer `yes` if the `catch` or `finally`, here or in a caller, can do without the entity manager. `keep` commits the work so far and leaves the manager open.',
+  ],
+  deadlock: [
+    'So do calls that insert the same unique values in opposite order, and on MySQL calls that insert a child and then update its parent, or update a row after `INSERT IGNORE`. In Node, a scope that only queries and publishes gets `retry: true` instead of the question.',
+  ],
+  'table-lock': ['This applies to `LOCK TABLE` and `REFRESH MATERIALIZED VIEW` on PostgreSQL.'],
+  batch: ['`one-transaction` commits all batches together. `each-batch` calls `commitSoFar()` after each.'],
+  client: [
+    'Answer `by-hand` if every request uses the same client, and fill in `findClient` in the route. With BullMQ Pro, change the queue class of the relay.',
+  ],
+  result: [
+    'With `stand-in`, the caller of a publish gets a substitute for the answer of the broker. With `none`, a duplicate returns `undefined`, and a type assertion keeps the declared type.',
+  ],
+  unawaited: [
+    'With `wait`, the handler waits for it. One answer about a shared function serves every handler that reaches it.',
+  ],
+  background: [
+    'Its writes and messages are no safer than before. One answer about a shared function serves every handler that reaches it.',
+  ],
+  'hook-publish': ['The hook remains a finding.'],
+  time: [
+    'It is asked if the scope inserts twice into a table with such a time, and the source orders that table by a time. Otherwise the rewrite only adds a note.',
+  ],
+  tests: ['Answer `by-hand` if you will adapt the test.'],
+};
