@@ -43,6 +43,8 @@ export interface Progress {
   readonly hasConfig: boolean;
   readonly hasPlan: boolean;
   readonly hasBaseline: boolean;
+  /** Whether this run has recorded `facts.figures`, so that recording them again is not a step. */
+  readonly hasRecorded?: boolean;
   /** Whether a rewrite of the handler to its next stage can be proved, as far as planning tells. */
   readonly canRewrite: (handler: HandlerState) => boolean;
   /** The same for the inbox of a subscriber. */
@@ -124,7 +126,7 @@ export function* eachStep(progress: Progress): Generator<Step, undefined> {
       step(
         'relay-stable',
         services
-          .filter((service) => isWatched(service, facts))
+          .filter((service) => isWatched(service, facts) && !isJustRecorded(service, progress))
           .map((service) => withDatabase(service, ['status'], ['--record'])),
       ),
     () => step('outbox-only', rewritable(progress, 'dual-publish', 'outbox-only')),
@@ -267,4 +269,20 @@ function isWatched(service: ServiceFacts, facts: ProjectFacts): boolean {
     cutOver(name, facts).reasons.length === 0 &&
     relayStable({ service: name, subscribers: storedSubscribers(service) }, facts).reasons.length > 0
   );
+}
+
+function isJustRecorded({ config }: ServiceFacts, { facts, hasRecorded }: Progress): boolean {
+  return hasRecorded === true && facts.figures.has(config.name);
+}
+
+/** Says why the figures that this run has recorded do not open the gate before outbox-only. */
+export function unmetAfterRecording(progress: Progress): readonly string[] {
+  const { facts } = progress;
+  const reasons = facts.services
+    .filter((service) => isJustRecorded(service, progress) && isWatched(service, facts))
+    .flatMap(
+      (service) =>
+        relayStable({ service: service.config.name, subscribers: storedSubscribers(service) }, facts).reasons,
+    );
+  return [...new Set(reasons.map(({ message }) => message))];
 }

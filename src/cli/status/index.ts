@@ -23,7 +23,7 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
       ? await recordFigures(context, options, figures, await checkConnector(context, options))
       : known.evidence;
   const facts = { ...known, evidence };
-  const progress = await readProgress(context, { analysis, facts });
+  const progress = { ...(await readProgress(context, { analysis, facts })), hasRecorded: options.record === true };
   const { out } = context;
   for (const file of findUnreadableProofs(context.workspace))
     out.note(

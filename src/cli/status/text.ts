@@ -13,7 +13,7 @@ import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
-import { noStep, nextSteps, nextTarget, type Progress } from '../../plan/next.js';
+import { noStep, nextSteps, nextTarget, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import { toJsonSubscriber } from '../../report/json.js';
@@ -35,7 +35,9 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
     ...externalLines(facts, style),
     ...handlerLines(facts, style),
+    ...subscriberCounts(facts),
     counts(facts.handlers),
+    ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
     next === undefined
       ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
         ? 'Nothing is left to do here.'
@@ -174,6 +176,19 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
+}
+
+/** Counts all subscribers that `scan` lists. The line of a service has only those in its folder. */
+function subscriberCounts({ subscribers, services }: ProjectFacts): readonly string[] {
+  const total = subscribers.length;
+  if (total === 0) return [];
+  const withInbox = subscribers.filter(({ inbox }) => inbox).length;
+  const ready = subscribers.filter(bearsCopies).length;
+  const outside = total - services.flatMap((service) => service.subscribers).length;
+  const note = outside === 0 ? '' : ` ${outside} ${outside === 1 ? 'is' : 'are'} outside the configured services.`;
+  return [
+    `${total} ${total === 1 ? 'subscriber' : 'subscribers'}: ${withInbox} with an inbox, ${ready - withInbox} marked as idempotent, ${total - ready} with neither.${note}`,
+  ];
 }
 
 function counts(handlers: readonly HandlerState[]): string {
