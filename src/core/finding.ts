@@ -191,6 +191,8 @@ export interface Subscriber extends Place {
   readonly via?: Span;
   /** The function of its file that it calls, if it is a callback and makes no other call. Its inbox may be there. Internal. */
   readonly forwardsTo?: { readonly name: string; readonly span: Span };
+  /** It is a callback or a loop, and `name` is that of the function around it, such as `onModuleInit`. Internal. */
+  readonly isInline?: boolean;
   /** It takes the messages of a subscription in a loop. Internal. */
   readonly isLoop?: boolean;
   /** Set if it is in another repository: the scan file that lists it. Internal. */

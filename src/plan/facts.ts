@@ -21,6 +21,7 @@ import type { ProofState } from './proofs.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 import { hasTableCode } from '../generate/code/table-code.js';
+import { findConsumers } from '../core/consumers.js';
 
 /** What the code of a service shows of one table. */
 export interface TableFacts {
@@ -134,11 +135,7 @@ export function factsOf({
 function consumerIn(workspace: Workspace, { file, span, forwardsTo }: Subscriber): string | null {
   const { start, end } = forwardsTo?.span ?? span;
   const code = workspace.read(file)?.slice(start, end) ?? '';
-  const found =
-    /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/.exec(code) ??
-    /\bwithInbox(?:<[^]*?>)?\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code) ??
-    /->handleOnce\([^'";]*,\s*(['"])([^'"$\\]+)\1\s*,/.exec(code);
-  return found?.[2] ?? null;
+  return findConsumers(code)[0] ?? null;
 }
 
 function tableFacts(

@@ -135,7 +135,7 @@ describe('the inbox of a forwarding arrow', () => {
       method('replay(shift)', 'return this.onShift(shift);'),
     );
     await write('inbox', 'shifts');
-    expect(await consumersOf(cwd)).toEqual(['mill.Mill.start']);
+    expect(await consumersOf(cwd)).toEqual(['mill.shifts']);
   });
 });
 

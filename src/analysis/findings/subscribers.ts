@@ -170,6 +170,7 @@ function toSubscriber(
   const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), { deliver, joinsAtPool });
   const hasGuard = summary !== null && hasKind(kinds, 'guard');
   const isFlushed = state.model.entry(state, value, [])?.isFlushed === true;
+  const isInline = state.isJavaScript && (fact.name === null || listener.isLoop === true);
   const asksInbox = hasGuard || scoped.hasInbox;
   const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
   const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
@@ -189,6 +190,7 @@ function toSubscriber(
     ...(idempotent === undefined ? {} : { idempotent }),
     ...(state.isJavaScript ? forwardingOf(listener, summary?.nodes ?? []) : {}),
     ...(listener.isLoop === true ? { isLoop: true } : {}),
+    ...(isInline && /^[\w$.]+$/.test(name) ? { isInline } : {}),
     writes: hasKind(kinds, 'write') || scoped.writes || (isFlushed && hasKind(kinds, 'staged')),
     span,
   };

@@ -23,6 +23,7 @@ import { subscriberSections } from '../rewrite/sections.js';
 import { progressPrinter } from '../progress-line.js';
 import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
+import { earlierConsumerNotes } from './earlier-consumer.js';
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {
@@ -105,12 +106,17 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
           .update(`${file} ${subscriber.name} ${destination ?? ''} ${rank}`)
           .digest('hex')
           .slice(0, 12);
+  const title = titleByDestination(subscriber, analysis.result.subscribers);
   const job: Job = {
     name,
+    ...(title === null ? {} : { branchLabel: title }),
     label: isAt(name, subscriber) ? subscriber.name : name,
     service,
     about: { name: subscriber.name, file, destination, stage: 'inbox', id },
-    subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
+    subject:
+      title !== null
+        ? `inbox: ${title}`
+        : `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
     async prepare(onProgress) {
       const prepared = await prepareAnswered(answers, options, (all) => {
         accepted = { ...accepted, ...all };
@@ -128,7 +134,8 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
         analysis.result,
         analysis.result.subscribers.filter((each) => isSameFunction(each, subscriber)),
       );
-      return { ...prepared, followUps: [...prepared.followUps, ...missing.map(describeMissingId)] };
+      const earlier = await earlierConsumerNotes(context.cwd, subscriber, prepared.changes);
+      return { ...prepared, followUps: [...earlier, ...prepared.followUps, ...missing.map(describeMissingId)] };
     },
     sections(prepared, quote) {
       const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;
@@ -145,6 +152,14 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     },
   };
   return isPhp(file) && bearsCopies(subscriber) ? asIntegrationJob(workspace, 'inbox', job) : job;
+}
+
+/** Names a callback in its commit and branch by what it subscribes to. Null: that does not tell it from the others. */
+function titleByDestination({ isInline, destination, file }: Subscriber, all: readonly Subscriber[]): string | null {
+  if (isInline !== true || destination === null) return null;
+  const alike = onePerFunction(all.filter((each) => each.destination === destination));
+  if (alike.length === 1) return destination;
+  return alike.filter((each) => each.file === file).length === 1 ? `${destination} in ${file}` : null;
 }
 
 function findSubscriber(subscribers: readonly Subscriber[], subject: string): Subscriber {

@@ -17,6 +17,7 @@ import { draftOf, typeNotes } from './draft.js';
 import type { Job } from './job.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
+import { removedConsumerNotes } from '../inbox/earlier-consumer.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
 export async function runJob(context: CommandContext, options: ChangeOptions, job: Job): Promise<ExitCode> {
@@ -62,7 +63,10 @@ export async function undoChange(
   const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record));
   const notes = typeNotes(proof.typesChecked, changes);
   if (record.stage === 'inbox')
-    notes.push(`'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`);
+    notes.push(
+      `'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`,
+      ...removedConsumerNotes(plan.changes, record.file),
+    );
   if (plan.kept.length > 0)
     notes.push(
       `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,

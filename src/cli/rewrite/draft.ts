@@ -49,9 +49,9 @@ const unlinted =
 const otherBytes =
   'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
 
-export function branchWords({ about, name, label }: Job): string {
+export function branchWords({ about, name, label, branchLabel }: Job): string {
   // A label need not be unique.
-  return `${about.stage}-${about.id === null ? name : `${label}-${about.id.slice(0, 6)}`}`;
+  return `${about.stage}-${about.id === null ? (branchLabel ?? name) : `${label}-${about.id.slice(0, 6)}`}`;
 }
 
 export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {

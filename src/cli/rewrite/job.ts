@@ -20,6 +20,8 @@ export interface Job {
   readonly nameAfter?: string;
   /** As people call it. It differs from `name` where that is an id or a line. */
   readonly label: string;
+  /** Takes the place of `name` in the name of the branch. */
+  readonly branchLabel?: string;
   readonly service: string;
   readonly about: UndoSubject;
   /** First line of the commit. */

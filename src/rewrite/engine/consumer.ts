@@ -20,7 +20,10 @@ export function consumerOf(
         : null;
     const place = file.slice(prefix.length).replace(/^src\/|\.\w+$/g, '');
     const source = destination?.replace(/['"`$\\\s]/g, '') ?? null;
+    const isBorrowed = each.isInline === true && own !== null && name !== each.forwardsTo?.name;
     return [
+      // The name of the function that registers a callback is the last resort.
+      ...(isBorrowed ? [source, [place, source ?? label].filter(Boolean).join('.')] : []),
       own,
       source && [own, source].filter(Boolean).join('.'),
       [place, own ?? source].filter(Boolean).join('.'),
