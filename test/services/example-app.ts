@@ -14,6 +14,17 @@ export interface Started {
   stop(signal?: NodeJS.Signals): Promise<unknown>;
 }
 
+/** Stands in for `npm install`: links a project's packages from these folders, or else from this repository. */
+export function linkPackages(root: string, tools: readonly string[]): void {
+  const manifest = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as Record<string, object>;
+  for (const dependency of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
+    const installed = [...tools, '.'].map((each) => path.resolve(each, 'node_modules', dependency)).find(existsSync);
+    const link = path.join(root, 'node_modules', dependency);
+    mkdirSync(path.dirname(link), { recursive: true });
+    symlinkSync(installed ?? expect.unreachable(`'${dependency}' is not installed`), link, 'junction');
+  }
+}
+
 /** A copy of a service of `fixtures/apps`, with its packages linked in. */
 export class ExampleApp {
   readonly root = temporaryProject({});
@@ -26,13 +37,7 @@ export class ExampleApp {
     tools: string,
   ) {
     cpSync(path.resolve('fixtures/apps', name), this.root, { recursive: true });
-    const manifest = JSON.parse(readFileSync(path.join(this.root, 'package.json'), 'utf8')) as Record<string, object>;
-    for (const dependency of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
-      const installed = [tools, '.'].map((each) => path.resolve(each, 'node_modules', dependency)).find(existsSync);
-      const link = path.join(this.root, 'node_modules', dependency);
-      mkdirSync(path.dirname(link), { recursive: true });
-      symlinkSync(installed ?? expect.unreachable(`'${dependency}' is not installed`), link, 'junction');
-    }
+    linkPackages(this.root, [tools]);
   }
 
   /** Runs Node in the service's folder until it ends, and returns what it printed. */

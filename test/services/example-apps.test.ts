@@ -234,8 +234,8 @@ sender.${sendMethod} = function (...args) {
   }
 }
 
-// The first two cover TypeScript and JavaScript. The others repeat the walk on a further ORM and broker.
-for (const example of [...examples.slice(0, 2), ...repetitions(...examples.slice(2))]) {
+// The others repeat the library's walk on a further ORM and broker. tutorial.test.ts takes the tickets to dual-publish.
+for (const example of examples.flatMap((each) => (each.name === 'library' ? [each] : repetitions(each)))) {
   const database = await freshDatabase();
 
   it.skipIf(!example.isAvailable || !database.available)(

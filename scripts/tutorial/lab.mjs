@@ -1,0 +1,139 @@
+// The `./lab` command of docs/tutorial.md. It runs in the reader's copy of the tickets example, and only uses its own servers.
+import { fork } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { start, stop, stopChildrenAtEnd, until } from '../demo/children.mjs';
+import { query } from '../demo/postgres.mjs';
+import { clear } from '../demo/stage.mjs';
+import { addressFile, isListening, readAddresses } from './addresses.mjs';
+
+const usage = 'Usage: ./lab start | migrate | open <title> | crash <title> | worker | relay | stop';
+let env = await readAddresses();
+
+async function startServers() {
+  if (!existsSync('node_modules/js-redis-server')) throw new Error("Run 'npm install --ignore-scripts' first.");
+  if (env === null) {
+    const servers = fork(new URL('servers.mjs', import.meta.url), { detached: true, stdio: 'ignore' });
+    const { error } = await new Promise((resolve) => {
+      servers.once('message', resolve).once('exit', () => resolve({ error: 'their process ended' }));
+    });
+    if (error !== undefined) throw new Error(`The servers did not start: ${error}`);
+    servers.disconnect();
+    servers.unref();
+    env = await readAddresses();
+  }
+  console.log('PostgreSQL and the queue are running. Their addresses are in lab.env.');
+  await migrate();
+}
+
+async function stopServers() {
+  rmSync(addressFile, { force: true });
+  if (env === null) return console.log('The servers are not running.');
+  await until('Stopping the servers', async () => !(await isListening(env.REDIS_URL)));
+  console.log('The servers have stopped, and their data is deleted.');
+}
+
+/** Runs the new SQL files itself, because `prisma migrate deploy` downloads an engine from outside npm. */
+async function migrate() {
+  const names = readdirSync('prisma/migrations').filter((name) => /^\d\w+$/.test(name));
+  for (const url of [env.DATABASE_URL, env.TEST_DATABASE_URL]) {
+    await query(url, 'CREATE TABLE IF NOT EXISTS migrations (name text PRIMARY KEY)');
+    const applied = (await query(url, 'SELECT name FROM migrations')).map(({ name }) => name);
+    for (const name of names.filter((each) => !applied.includes(each)).sort()) {
+      await query(url, readFileSync(`prisma/migrations/${name}/migration.sql`, 'utf8'));
+      await query(url, 'INSERT INTO migrations VALUES ($1)', [name]);
+      if (url === env.DATABASE_URL) console.log(`Applied ${name}.`);
+    }
+  }
+}
+
+/**
+ * Starts a built file of the service, and returns its process once a condition holds.
+ * @param {string} file
+ * @param {(output: string) => boolean | Promise<boolean>} condition
+ * @param {string[]} flags Node's flags.
+ */
+async function runUntil(file, condition, flags = []) {
+  if (!existsSync(file)) throw new Error(`${file} does not exist. Run 'npm run build' first.`);
+  const child = start(file, process.execPath, [...flags, file], { env: { ...env, OUTBOX_MONITORING_PORT: '0' } });
+  await until(file, () => {
+    if (child.process.exitCode !== null) throw new Error(`${file} has ended.`);
+    return condition(child.output);
+  }).catch((error) => {
+    throw new Error(`${error.message}\n${child.output}`);
+  });
+  return child;
+}
+
+/**
+ * @param {string | undefined} title
+ * @param {string[]} flags Node's flags for the service.
+ */
+async function openTicket(title, flags = []) {
+  if (title === undefined) throw new Error(`The title is missing. ${usage}`);
+  const server = await runUntil('dist/server.js', (output) => output.includes('listening'), flags);
+  const request = { method: 'POST', body: JSON.stringify({ title }) };
+  const response = await fetch(`http://127.0.0.1:${env.PORT}/tickets`, request).catch(() => null);
+  if (response === null) {
+    const { code, signal } = await server.exited;
+    return console.log(`POST /tickets: no response. The service ended with ${signal ?? code}.`);
+  }
+  if (!response.ok) throw new Error(`POST /tickets: ${response.status}\n${server.output}`);
+  console.log(`POST /tickets: ${response.status} ${await response.text()}`);
+}
+
+async function runWorker() {
+  const { Queue } = createRequire(addressFile)('bullmq');
+  const queue = new Queue('tickets', { connection: { url: env.REDIS_URL } });
+  const isEmpty = async () => (await queue.getJobCountByTypes('waiting', 'active', 'delayed')) === 0;
+  try {
+    await stop(await runUntil('dist/worker.js', isEmpty));
+    // While BullMQ keeps a finished job it ignores a copy with the same id, which would hide the work of the inbox.
+    await queue.clean(0, 0, 'completed');
+  } finally {
+    await queue.close();
+  }
+  await printTickets();
+}
+
+async function printTickets() {
+  const select = (statement) => query(env.DATABASE_URL, statement);
+  const tickets = await select('SELECT id, title, (SELECT count(*) FROM notices WHERE title = tickets.title) FROM tickets ORDER BY id');
+  for (const { id, title, count } of [{ id: 'Ticket', title: 'Title', count: 'Notices' }, ...tickets])
+    console.log(`${String(id).padEnd(7)} ${title.padEnd(24)} ${count}`);
+  const [{ inbox }] = await select("SELECT to_regclass('inbox') AS inbox");
+  if (inbox === null) return;
+  const [{ sum }] = await select('SELECT sum(duplicates) FROM inbox');
+  console.log(`Duplicates that the inbox dropped: ${sum ?? 0}`);
+}
+
+async function runRelay() {
+  const unsent = async () => (await query(env.DATABASE_URL, "SELECT 1 FROM outbox WHERE status <> 'sent'")).length;
+  const before = await unsent();
+  await stop(await runUntil('dist/outbox/relay/main.js', async () => (await unsent()) === 0));
+  console.log(`Events that the relay sent: ${before}`);
+}
+
+const commands = {
+  start: startServers,
+  migrate,
+  open: openTicket,
+  crash: (title) => openTicket(title, ['--require', fileURLToPath(new URL('crash.cjs', import.meta.url))]),
+  worker: runWorker,
+  relay: runRelay,
+  stop: stopServers,
+};
+
+stopChildrenAtEnd();
+try {
+  const [name, title] = process.argv.slice(2);
+  if (!Object.hasOwn(commands, name)) throw new Error(usage);
+  if (env === null && !['start', 'stop'].includes(name)) throw new Error("The servers are not running. Run './lab start' first.");
+  await commands[name](title);
+} catch (error) {
+  console.error(error.message);
+  process.exitCode = 1;
+} finally {
+  await clear();
+}

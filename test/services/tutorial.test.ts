@@ -1,0 +1,27 @@
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { onTestFinished, test } from 'vitest';
+import { requireKept } from '../../scripts/services/npm-packages.mjs';
+import { linkPackages } from './example-app.js';
+import { service } from './service.js';
+import { TutorialReader } from './tutorial-reader.js';
+
+const prisma = await service('prisma');
+
+/** Stands in for `npm install`, with the version of the queue that the reader gets. */
+async function installPackages(root: string): Promise<void> {
+  const { devDependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+  const load = await requireKept(`js-redis-server@${devDependencies['js-redis-server']}`);
+  linkPackages(root, [prisma.url, path.dirname(load.resolve('./package.json'))]);
+  const bin = path.join(root, 'node_modules/.bin');
+  mkdirSync(bin);
+  symlinkSync('../prisma/build/index.js', path.join(bin, 'prisma'));
+  symlinkSync('../typescript/bin/tsc', path.join(bin, 'tsc'));
+}
+
+test.skipIf(!prisma.available)('the tutorial prints what its page shows', { timeout: 600_000 }, async () => {
+  // This is the PostgreSQL of a reader who has none installed.
+  const reader = new TutorialReader({ OUTBOXIFY_TEST_POSTGRES: 'embedded', npm_config_update_notifier: 'false' });
+  onTestFinished(async () => void (await reader.type('./lab stop')));
+  await reader.follow('docs/tutorial.md', { 'npm install': () => installPackages(reader.cwd) });
+});
