@@ -133,9 +133,8 @@ export function factsOf({
 
 /** The name that a subscriber's own code gives to its inbox, by whoever wrote it. Null: it gives none, or not as a text. */
 function consumerIn(workspace: Workspace, { file, span, forwardsTo }: Subscriber): string | null {
-  const { start, end } = forwardsTo?.span ?? span;
-  const code = workspace.read(file)?.slice(start, end) ?? '';
-  return findConsumers(code)[0] ?? null;
+  const text = workspace.read(file) ?? '';
+  return [span, forwardsTo?.span ?? span].flatMap(({ start, end }) => findConsumers(text.slice(start, end)))[0] ?? null;
 }
 
 function tableFacts(

@@ -160,11 +160,12 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     writeFileSync(path.join(root, 'src/app.module.ts'), app);
     expect(await outboxify(['relay', '--write'], { cwd: root })).toMatchObject({ code: 0 });
     expect(await reasons({ DATABASE_URL: readOnlyUrl })).toEqual(['relay-silent', 'no-figures', 'gate-not-met']);
+    const earlier = readFileSync(path.join(root, '.outboxify/evidence.json'));
     const record = ['status', '--db', readOnlyUrl, '--record'];
     const { next } = JSON.parse((await outboxify([...record, '--format', 'json'], { cwd: root })).stdout);
     expect(next).not.toContainEqual(expect.objectContaining({ step: 'relay-stable' }));
     expect((await outboxify(record, { cwd: root })).stdout).toMatch(/Waiting: .* has published nothing yet/);
-    rmSync(path.join(root, '.outboxify/evidence.json'));
+    writeFileSync(path.join(root, '.outboxify/evidence.json'), earlier);
     await query(
       "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, status, sent_at) VALUES (gen_random_uuid(), 'Order', '2', 'order.placed', '{}', 'sent', now())",
     );
