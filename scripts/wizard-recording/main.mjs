@@ -14,7 +14,8 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const size = { cols: 110, rows: 28 };
 const answers = [
   ['What next?', 'Set up the project'],
-  ['Which CI', 'GitHub Actions'],
+  // A CI job would make the output depend on this checkout's remote.
+  ['Which CI', 'Neither'],
   ['Set it up?', 'Commit to main'],
   ['What next?', 'Rewrite to dual-publish'],
   ['Keep this change?', 'Commit to main'],
