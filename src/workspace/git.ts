@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
 import { decode } from './decode.js';
@@ -13,6 +13,12 @@ export async function git(cwd: string, args: readonly string[]): Promise<string>
   } catch (error) {
     throw gitError(args, error);
   }
+}
+
+/** Runs a short git query synchronously. Returns its trimmed output, or an empty string if it fails. */
+export function queryGit(cwd: string, args: readonly string[]): string {
+  const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : '';
 }
 
 function gitError(args: readonly string[], error: unknown): ToolError {

@@ -70,3 +70,9 @@ export const buildOf = oncePerText((folder: string): string => {
 export function hasPackageFile(file: string): boolean {
   return existsSync(path.join(packageRoot(), file));
 }
+
+/** Returns the path of the configuration's JSON Schema in a project that has outboxify installed. */
+export function installedSchema(project: string): string | undefined {
+  const file = './node_modules/outboxify/schemas/config.schema.json';
+  return existsSync(path.join(project, file)) ? file : undefined;
+}

@@ -1,9 +1,8 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { packageRoot } from '../../workspace/package.js';
+import { queryGit } from '../../workspace/git.js';
 
 /** Where a CI job can fetch the outboxify that is running now. */
 export interface Checkout {
@@ -16,12 +15,8 @@ export interface Checkout {
 /** Returns the origin and the commit of the running outboxify, or null if it is not a git clone. It contacts no server. */
 export function readCheckout(): Checkout | null {
   const cwd = packageRoot();
-  // Otherwise git would answer for a repository around the package.
-  if (!existsSync(path.join(cwd, '.git'))) return null;
-  const git = (...args: readonly string[]): string => {
-    const { status, stdout } = spawnSync('git', ['--git-dir=.git', ...args], { cwd, encoding: 'utf8' });
-    return status === 0 ? stdout.trim() : '';
-  };
+  // Without `--git-dir`, git would answer for a repository around the package.
+  const git = (...args: readonly string[]): string => queryGit(cwd, ['--git-dir=.git', ...args]);
   const url = toAnonymousUrl(git('config', '--get', 'remote.origin.url'), cwd);
   const commit = git('rev-parse', '--verify', 'HEAD');
   if (url === null || commit === '') return null;

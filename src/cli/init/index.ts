@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { ToolError } from '../../core/errors.js';
@@ -30,6 +28,7 @@ import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
 import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { installedSchema } from '../../workspace/package.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -101,8 +100,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
 function schemaPath(root: string, before: string | null): string | undefined {
   const earlier = toObject(parseLooseJson(before ?? '{}'))['$schema'];
   if (typeof earlier === 'string') return earlier;
-  const installed = './node_modules/outboxify/schemas/config.schema.json';
-  return existsSync(path.join(root, installed)) ? installed : undefined;
+  return installedSchema(root);
 }
 
 /** A library that has generated code stays a service, although its dependencies do not make it one. */
