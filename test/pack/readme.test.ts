@@ -125,7 +125,8 @@ describe.each(['README.md', 'CHANGELOG.md', ...manual])('%s', (file) => {
     const short = spansOf(file).filter((span) => commands.has(span.split(/\s/)[0] ?? ''));
     const wrong = [...calls, ...short].filter((call) => {
       const known = commands.get(call.split(/\s/)[0] ?? '');
-      return known === undefined || flagsOf(call).some((flag) => !known.includes(flag));
+      // What follows `--` is the user's own command.
+      return known === undefined || flagsOf(call.replace(/ -- .*/, '')).some((flag) => !known.includes(flag));
     });
     expect(wrong).toEqual([]);
   });
