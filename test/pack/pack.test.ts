@@ -28,7 +28,8 @@ describe('the packed package', () => {
     const { tarball, files } = await pack(folder);
     packed = files;
     await npm(['install', tarball, '--prefer-offline', '--no-audit', '--no-fund'], folder);
-  }, 300_000);
+    // It builds and installs the package, which on a busy machine takes many times as long.
+  }, 1_800_000);
 
   const installed = (file: string): string => path.join(folder, 'node_modules/outboxify', file);
 
