@@ -55,12 +55,15 @@ function functionsBelow(project: ProjectCode, { file, line, name }: HandlerState
   const found = start == null ? [] : [start.span];
   // The loop also visits the functions that it adds.
   for (const caller of found) {
-    for (const { span: call, callee, deliveries = [] } of analysis.callsIn(caller)) {
-      const called = callee.kind === 'project' && !callsParameter(project, caller, call) ? callee.functions : [];
-      for (const { span } of [...called, ...deliveries.flatMap(({ listeners }) => listeners)])
-        if (!found.some((each) => isWithin(span, each)) && !services.some((each) => isRuntimeCode(each, span.file)))
-          found.push(span);
-    }
+    const reached = analysis
+      .callsIn(caller)
+      .flatMap(({ span: call, callee, deliveries = [] }) => [
+        ...(callee.kind === 'project' && !callsParameter(project, caller, call) ? callee.functions : []),
+        ...deliveries.flatMap(({ listeners }) => listeners),
+      ]);
+    for (const { span } of reached)
+      if (!found.some((each) => isWithin(span, each)) && !services.some((each) => isRuntimeCode(each, span.file)))
+        found.push(span);
   }
   return found;
 }

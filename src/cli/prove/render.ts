@@ -4,7 +4,7 @@ import { printable, type TextStyle } from '../../report/text.js';
 import { isError, type HandlerResult } from './conclude.js';
 
 const maxRemarks = 4;
-const maxLabelWidth = 44;
+const maxLabelWidth = 56;
 
 /** One line for each handler, then what concerns the whole run, and what to do. */
 export function renderProof(results: readonly HandlerResult[], general: readonly Problem[], style: TextStyle): string {
