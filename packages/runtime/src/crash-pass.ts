@@ -19,7 +19,7 @@ const maxAgeMs = 30_000;
  * Whether the send of a stored row is dropped. No setting does that: it takes a file in the trace folder that `prove` keeps
  * touching while it runs. The file lists the scopes to spare. Tests may fake `Date`, so the time comes from `performance`.
  */
-export function isDropped(row: TracedRow): boolean {
+export function dropsSend(row: TracedRow): boolean {
   const site = tracing.messages.get(row)?.site;
   if (site === undefined) return false;
   try {

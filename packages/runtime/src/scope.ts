@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'async_hooks';
 import { isConflict, repeat } from './conflicts.js';
-import { checkRows, isDropped } from './crash-pass.js';
+import { checkRows, dropsSend } from './crash-pass.js';
 import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
 import { processWide } from './process-wide.js';
@@ -321,7 +321,7 @@ interface NoteSent {
 /** Notes in the trace that rows have committed. Returns the sends that a crash pass drops. */
 async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
   for (const row of deferred.flatMap(({ rows }) => rows)) tracing.messages.get(row)?.update({ isStored: true });
-  const dropped = deferred.filter(({ rows }) => rows.some(isDropped));
+  const dropped = deferred.filter(({ rows }) => rows.some(dropsSend));
   for (const { rows, frame } of dropped) await outside(() => checkRows(rows, frame.options.events, runAlone));
   return dropped;
 }

@@ -34,7 +34,7 @@ export function ciSummary(
   file: string,
   provider: string,
   warnings: readonly string[],
-  { proves }: { readonly proves: boolean },
+  { proves = false }: { readonly proves?: boolean } = {},
 ): Description {
   const description = summary('outbox: run outboxify check in CI', 'ci', (quote) => [
     `${quote(file)} runs ${quote('outboxify check')}.`,
