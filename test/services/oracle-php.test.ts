@@ -73,7 +73,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
 
   it('notices a mail that does not wait for the commit', async () => {
     const programs = [between({ kind: 'outside', id: 's2', shape: 'mail' }, 0)];
-    const sabotage = (text: string): string => text.replace('$this->scopes->afterCommit($call)', '$call()');
+    const sabotage = (text: string): string => text.replace('$this->scopes->afterCommit($run)', '$run()');
     expect(await brokenRules({ programs, sabotage })).toEqual(['notice-before-commit']);
   });
 
