@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { createRepository, valueOf } from '../cli/repository.js';
 import { outboxify } from '../cli/in-process.js';
 import { orderProject, safeProject } from '../cli/project.js';
+import { withoutOrigin } from '../cli/run.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
@@ -354,7 +355,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
   test('offers no pull request for a handler whose outbox is not committed', async () => {
     const root = committed(temporaryProject(orderProject));
-    const terminal = onTerminal([], root);
+    const terminal = onTerminal([], root, withoutOrigin);
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Which CI should fail on a new dual write?', 'GitHub');
     await terminal.choose('Set it up?', 'Only write');

@@ -1,6 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
-import { withoutOrigin } from '../cli/run.js';
 
 /** Whether this machine can give a program a terminal: `script` of util-linux. */
 export const hasTerminal = ((): boolean => {
@@ -31,7 +30,7 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
   const child = spawn('script', ['-qec', `stty cols 200 rows 50; exec ${command}`, '/dev/null'], {
     cwd,
     stdio: ['pipe', 'pipe', 'inherit'],
-    env: { PATH: process.env['PATH'], TERM: 'xterm', ...withoutOrigin, ...env },
+    env: { PATH: process.env['PATH'], TERM: 'xterm', ...env },
   });
   let shown = '';
   let position = 0;
