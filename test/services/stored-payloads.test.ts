@@ -33,6 +33,8 @@ interface Stack {
 async function openStack(name: Dialect | 'mongodb'): Promise<Stack> {
   if (name !== 'mongodb') {
     const stack = await open(name, defaultTables, true);
+    // With the statistics of an empty table, MySQL would rather sort the payloads than use the index.
+    if (name === 'mysql') await stack.at.run('ALTER TABLE outbox STATS_AUTO_RECALC = 0');
     return { ...stack, url: stack.at.url, root: temporaryProject({ 'package.json': '{}' }) };
   }
   const project = await connect(stacks[0], mongodb.url);

@@ -46,13 +46,14 @@ type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
  * The index on (status, occurred_at, available_at) serves it whole, and ends with the id: rows of one time come in the order
  * of their ids without being sorted by them. To sort, the database would read and lock the whole backlog. Under READ COMMITTED just the rows that are taken are
  * locked, so that producers go on; REPEATABLE READ would lock the gaps between them, too.
+ * Without the hint, MySQL sorts a table that its statistics call small, and a large payload overflows the sort buffer.
  */
 const claim = (
   excluded: number,
   isFirstTry: boolean,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${names.outbox}
+): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${names.outbox} AS claimed
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND ${names.messageType} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
@@ -66,8 +67,8 @@ const claimInOrder = (
   excluded: number,
   batchSize: number,
   own: string,
-): string => `SELECT ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate()} AS aggregate,
-    GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${names.outbox}
+): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate()} AS aggregate,
+    GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${names.outbox} AS claimed
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate()} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
