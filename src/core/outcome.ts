@@ -31,6 +31,12 @@ export interface Choice {
   readonly text: string;
 }
 
+/**
+ * What a crash leaves of a rewritten handler's work. `all-writes`: all writes with their event, or none. `last-write`: the event is
+ * delivered once the last write has committed. `gap`: a crash during an outside call before the publish still loses the event.
+ */
+export type Protection = 'all-writes' | 'last-write' | 'gap';
+
 /** A file that does not exist yet. */
 export interface NewFile {
   readonly file: string;
@@ -48,9 +54,13 @@ export type CodemodResult =
       readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */
       readonly answers?: Readonly<Record<string, string>>;
+      /** Set by a rewrite to dual-publish. */
+      readonly protection?: Protection;
     }
   | {
       readonly kind: 'blocked';
+      /** What the rewrite gives with the recommended answers, if only questions are open. */
+      readonly protection?: Protection;
       /** Empty if answers to the questions are all that is missing. */
       readonly reasons: readonly Reason[];
       readonly questions: readonly Question[];

@@ -24,6 +24,12 @@ export interface ScopeOptions {
   readonly events: readonly CapturedRoute[];
   /** For all events, or by type. Only an `awaited` send (the default) passes its error on; the others log it. */
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
+  /** With a joined pool: nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
+  readonly quiet?: boolean;
+  /** In a quiet scope: the types whose sends wait for the next send or commit, so that their rows are stored together. */
+  readonly defer?: true | readonly string[];
+  /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */
+  readonly withdraw?: boolean;
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;
   /** For MySQL, where reads would otherwise see the database as the first one did. A scope inside another has that one's level. */

@@ -14,6 +14,7 @@ const FEATURES = {
   phpInterfaces: 3,
   indirectWrites: 4,
   phpAfterCommit: 4,
+  quietScope: 5,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

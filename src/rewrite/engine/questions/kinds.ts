@@ -10,6 +10,12 @@ export interface QuestionKind {
 /** Worst first: lost or wrong data, then duplicates, then failed requests, then changes in timing. */
 export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
   Object.entries({
+    gap: {
+      choices: ['as-is', 'close'],
+      about:
+        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today, and an outage of the broker loses nothing. 'close' asks where each such call belongs.",
+      example: ['await orders.insert(order);', 'await payments.charge(order);', "await queue.add('placed', order);"],
+    },
     external: {
       choices: ['after', 'inside', 'commit-before'],
       about:

@@ -1,0 +1,32 @@
+/** What the owner is asked and told about the protection of a handler, in both languages. */
+import type { Protection } from '../../../core/outcome.js';
+import type { Decision } from '../verdict.js';
+
+const MAX_LISTED_CALLS = 5;
+
+/** `calls` describes the outside calls that stand between the last write and the publish. */
+export function gapQuestion(id: string, calls: readonly string[]): Decision {
+  const rest = calls.length - MAX_LISTED_CALLS;
+  const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
+  return {
+    id,
+    text: `The write has to commit before ${listed}, which others can observe. Leave that gap before the publish?`,
+    choices: [
+      {
+        value: 'as-is',
+        text: 'The handler does what it did before. A crash in the gap loses the event, as today; an outage of the broker loses nothing.',
+      },
+      { value: 'close', text: 'You say for each call whether it runs after the commit or inside the transaction.' },
+    ],
+    recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },
+  };
+}
+
+/** `place` describes the first protected write of `last-write`, or the first call in a `gap`. */
+export function describeProtection(protection: Protection, place: string): string {
+  if (protection === 'all-writes')
+    return 'Protection: all-writes. A crash leaves all writes with their event, or none.';
+  if (protection === 'last-write')
+    return `Protection: last-write. The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`;
+  return `Protection: gap. A crash during ${place} loses the event, as today. An outage of the broker loses nothing.`;
+}
