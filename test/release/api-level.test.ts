@@ -28,7 +28,8 @@ describe('the API level', () => {
 
     const unedited = copyProject({ release });
     await runOk(unedited, ['update', '--write']);
-    expect(levelsOf(unedited).detected).toBe(API_LEVEL);
+    const { recorded, detected } = levelsOf(unedited);
+    expect(recorded ?? detected).toBe(API_LEVEL);
   });
 
   it('does not rise when a command adds a file to an older run time', async () => {

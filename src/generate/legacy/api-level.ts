@@ -21,6 +21,7 @@ const NODE: readonly Sign[] = [
   [4, ['pool/client'], /\bprepare\b|^(?![^]*mysql)/i],
   [4, ['pool/mongodb-client'], /BulkOp/],
   [4, ['pool/postgres-js'], /[.']file\b/],
+  [5, ['scope'], /\bquiet\b/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [
@@ -48,6 +49,7 @@ const PHP: readonly Sign[] = [
   [3, ['Routing/Whitelist', 'Storage/OutboxMessageFactory'], /findMapping/],
   [3, ['Messenger/ReceivedEventIds'], /function share/],
   [4, ['Outbox', 'Scope/Scopes'], /function afterCommit\(/],
+  [5, ['Outbox'], /\$quiet\b|function quiet/],
 ];
 
 /** Returns the files that keep the code below a level. A missing file does not, since it would be written as it is today. */
