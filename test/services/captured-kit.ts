@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, expect } from 'vitest';
 import { capture, type Bus } from '../../packages/runtime/src/capture.js';
 import type { CapturedRoute, Delivery } from '../../packages/runtime/src/delivery.js';
+import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
 import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
 import { openFrame, withOutbox } from '../../packages/runtime/src/scope.js';
 import type { OutboxRow } from '../../packages/runtime/src/types.js';
@@ -137,22 +139,61 @@ export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise
   const plain = await trial.receive(rows.length);
   expect([plain.length, deferred.length, relayed.length]).toEqual([rows.length, rows.length, rows.length]);
 
-  const comparable = (arrival: Arrival): object =>
-    Object.fromEntries(Object.entries(arrival).filter(([name]) => name !== 'body' && !trial.except?.includes(name)));
   rows.forEach(({ id, delivery }, at) => {
     const [first, second, third] = [plain[at], deferred[at], relayed[at]] as [Arrival, Arrival, Arrival];
     const spliced = new RegExp(`,?\\\\?"eventId\\\\?":\\\\?"${id}\\\\?"`);
     expect(second.body?.toString('latin1').replace(spliced, '')).toBe(first.body?.toString('latin1'));
-    expect(withoutId(comparable(second), id)).toEqual(withoutId(comparable(first), id));
+    expect(withoutId(comparable(trial, second), id)).toEqual(withoutId(comparable(trial, first), id));
     // A JSON column may change spacing and the order of keys.
     const isRespaced = delivery.encoding === 'json' && String(third.body) !== String(second.body);
     if (isRespaced) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
     else expect(third.body).toEqual(second.body);
-    expect(comparable(third)).toEqual(comparable(second));
+    expect(comparable(trial, third)).toEqual(comparable(trial, second));
     if (isIdInBody !== undefined) expect(second.body?.includes(id) ?? false).toBe(isIdInBody);
     if (trial.idOf !== undefined) expect(String(trial.idOf(second))).toBe(id);
   });
+  if (isIdInBody === true) await sendQuietly(trial, plain);
   return { rows, plain, deferred, relayed };
+}
+
+/** The clients that a quiet scope has sent through, with their methods. */
+const triedQuietly = new WeakMap<object, Set<string>>();
+
+/** Sends the first call of each method once more as a quiet scope does. Only a broker without headers gets another body. */
+async function sendQuietly(trial: Trial, plain: readonly Arrival[]): Promise<void> {
+  const { bus, client, method, publisher } = trial;
+  const tried = triedQuietly.get(client) ?? new Set();
+  if (tried.has(method)) return;
+  triedQuietly.set(client, tried.add(method));
+  const { messages, args } = await withOutbox({ stage: 'dual-publish', events: [], quiet: true }, () =>
+    Promise.resolve(bus.read({ client, method, args: trial.args() }, () => integrationEvent({}).eventId)),
+  );
+  await invoke(trial, client, [...args]);
+  const sent = await trial.receive(messages.length);
+  for (const { id, payload, delivery } of messages) {
+    const row = { id, payload, delivery: JSON.stringify(delivery), aggregateType: '', aggregateId: id };
+    const stored = await throughJsonb({ ...row, type: routeOf(trial).type });
+    expect(await relayRow(publisher, routeOf(trial), stored)).toBe('sent');
+  }
+  const relayed = await trial.receive(messages.length);
+  messages.forEach(({ id, delivery }, at) => {
+    const [first, second, third] = [plain[at], sent[at], relayed[at]] as [Arrival, Arrival, Arrival];
+    const isBeside = JSON.stringify(delivery).includes(id);
+    if (isBeside) expect(second.body).toEqual(first.body);
+    else expect(bus.transport).toMatch(/^(?:redis-pubsub|eventbridge|nest|call)$/);
+    if (String(third.body) !== String(second.body)) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
+    expect(comparable(trial, third)).toEqual(comparable(trial, second));
+    expect(inspect(isBeside ? withText(second) : String(second.body), { depth: null })).toContain(id);
+  });
+}
+
+function comparable({ except }: Trial, arrival: Arrival): object {
+  return Object.fromEntries(Object.entries(arrival).filter(([name]) => name !== 'body' && !except?.includes(name)));
+}
+
+function withText(value: unknown): unknown {
+  if (Buffer.isBuffer(value) || typeof value !== 'object' || value === null) return String(value);
+  return Object.values(value).map(withText);
 }
 
 /** A `receive` for a subscriber that appends to `seen`. */

@@ -10,7 +10,7 @@ import { reportUnstored } from './scope-reports.js';
 import { currentTrace } from './scope-trace.js';
 import type { Trace } from './scope-trace.js';
 import { traceMessages } from './scope-trace-messages.js';
-import { commitSoFar, frames, nameOf, outside, runtime, track } from './scope.js';
+import { commitSoFar, currentEventIds, frames, nameOf, outside, runtime, switchedOff, track } from './scope.js';
 import type { Frame, ScopeOptions, SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
@@ -57,7 +57,8 @@ export interface Bus {
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
-  if ((frame === null && traceFor(bus) === null) || client === null || client === undefined) return client;
+  const isWatched = frame !== null || traceFor(bus) !== null || switchedOff.getStore() !== undefined;
+  if (!isWatched || client === null || client === undefined) return client;
   const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
   const get =
     (_: object, method: string) =>
@@ -75,7 +76,7 @@ export function captureCall<Args extends unknown[] | [], Result>(
   send: (...args: Args) => Result,
 ): Result {
   const frame = frameFor(bus);
-  if (frame === null) return publish(null, bus, call, () => send(...call.args)) as Result;
+  if (frame === null) return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
   // The callback for a function of a package is nothing but its call, so it has that call's result.
   const isPlain = bus.transport === 'call';
   const given = isPlain ? { ...call, notesSend: true } : call;
@@ -127,10 +128,11 @@ function traceFor({ transport }: Bus): Trace | null {
 /** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
 function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown {
   const trace = traceFor(bus);
-  if (trace === null) return frame === null ? send(call.args) : defer(frame, bus, call, send);
+  const sendAtOnce = (): unknown => send(switchedOff.getStore() === undefined ? call.args : withOwnIds(bus, call));
+  if (trace === null) return frame === null ? sendAtOnce() : defer(frame, bus, call, send);
   const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
   const traced = traceMessages(trace, previewRows(trace.routes, bus, call), isMocked);
-  if (frame === null) return traced.send(() => send(call.args));
+  if (frame === null) return traced.send(sendAtOnce);
   const before = frame.scope.deferred.length;
   const result = defer(frame, bus, call, (args, onSent) => traced.send(() => send(args, onSent)));
   traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));
@@ -297,15 +299,30 @@ function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly
   );
 }
 
+/** Returns the arguments of a send that is not stored: as they are written, unless they pass on the id of another message. */
+function withOwnIds(bus: Bus, call: Call): readonly unknown[] {
+  const ids = currentEventIds();
+  const before = ids?.copies;
+  try {
+    const { args } = bus.read({ ...call, args: withOwnCallback(call.args) }, newId);
+    if (ids?.copies === before) return call.args;
+    const callback = call.args[call.args.length - 1];
+    return typeof callback === 'function' ? [...args.filter((each) => typeof each !== 'function'), callback] : args;
+  } catch {
+    return call.args;
+  }
+}
+
 /** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
 function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const callback = call.args[call.args.length - 1];
   const { options } = frame;
+  const args = withOwnIds(bus, call);
   frame.scope.deferred.push({
     rows: [],
     mode: options.isOff === true ? modeOf(options, previewRows(options.events, bus, call)?.[0]?.type ?? '') : 'caught',
     frame,
-    run: () => settle(bus, call, send(withOwnCallback(call.args))),
+    run: () => settle(bus, call, send(withOwnCallback(args))),
   });
   try {
     return bus.read(call, newId).result;

@@ -1,4 +1,5 @@
 import { createHash } from 'crypto';
+import { hashBody } from './body-hash.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -7,9 +8,32 @@ interface Candidates {
   readonly headers: unknown[];
   readonly bodies: unknown[];
   readonly brokers: unknown[];
+  /** By a candidate that other messages may have too: what tells this message from them. */
+  readonly shared: Map<string, Sharing>;
 }
 
+interface Sharing {
+  readonly difference: string;
+  /** Whether this may be the message that the id was made for. */
+  readonly mayBeOriginal: boolean;
+}
+
+export interface MessageIds {
+  /** What the inbox records. */
+  readonly id: string;
+  /** What the message says. It differs from `id` if other messages may say the same. */
+  readonly eventId: string;
+  /** Whether an earlier run time may have recorded this message under `eventId`. */
+  readonly hasFormerId: boolean;
+}
+
+/** The client's message that each parsed body came from. There is one map for all copies of the run time. */
+const sourcesKey = Symbol.for('outboxify.sources.v1');
+const sources = ((globalThis as unknown as { [sourcesKey]?: WeakMap<object, unknown> })[sourcesKey] ??= new WeakMap());
+
 const uuid = /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i;
+/** The fixed digits that `integrationEvent` puts into each id. */
+const generated = /^.{14}7.{3}-b0c5-e1/i;
 const headerFields = ['headers', 'attributes', 'applicationProperties', 'MessageAttributes', 'messageAttributes'];
 /** Where clients keep the body, and the usual names of what a subscriber is given. */
 const partFields = [
@@ -29,6 +53,8 @@ const partFields = [
   'context',
   'ctx',
 ];
+/** Where the body is in a message that has headers. Nest's context for NATS has none, so its payload stands beside it. */
+const bodyFields = ['content', 'value', 'data', 'body', 'Body', 'Message', 'payload'];
 /** Ends the search in a message that refers to itself. */
 const maxDepth = 6;
 
@@ -38,15 +64,35 @@ const maxDepth = 6;
  * The `eventId` header comes first, then the body's `eventId`, then the broker's id. Only a UUID counts.
  */
 export function messageIdOf(message: unknown): string | null {
-  const found: Candidates = { headers: [], bodies: [], brokers: [] };
+  return identify(message)?.id ?? null;
+}
+
+/** Like `messageIdOf`. A message that may have its id from another one gets an id that is derived from both. */
+export function identify(message: unknown): MessageIds | null {
+  const found: Candidates = { headers: [], bodies: [], brokers: [], shared: new Map() };
   collect(message, found, 0);
-  const ids = [...found.headers, ...found.bodies, ...found.brokers].map(textOf);
-  return ids.find((id) => id !== null && uuid.test(id))?.toLowerCase() ?? null;
+  const eventId = [...found.headers, ...found.bodies, ...found.brokers].map(uuidOf).find((id) => id !== null) ?? null;
+  if (eventId === null) return null;
+  const sharing = found.shared.get(eventId);
+  return sharing === undefined
+    ? { id: eventId, eventId, hasFormerId: false }
+    : { id: toUuid(`${eventId} ${sharing.difference}`), eventId, hasFormerId: sharing.mayBeOriginal };
+}
+
+/** Notes the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
+export function noteSource(body: unknown, message: unknown): void {
+  if (typeof body === 'object' && body !== null && body !== message) sources.set(body, message);
+}
+
+function uuidOf(value: unknown): string | null {
+  const text = textOf(value);
+  return text !== null && uuid.test(text) ? text.toLowerCase() : null;
 }
 
 function collect(value: unknown, found: Candidates, depth: number): void {
   if (depth > maxDepth) return;
   const next = (part: unknown): void => collect(part, found, depth + 1);
+  if (sources.has(value as object)) next(sources.get(value as object));
   const text = textOf(value);
   if (text !== null) {
     const body = parse(text);
@@ -72,10 +118,28 @@ function collect(value: unknown, found: Candidates, depth: number): void {
       call(value, 'getHeaders'),
     ];
     found.headers.push(...headers.map((each) => headerOf(each, 'eventId')));
+    for (const each of headers) checkHash(value, each, found);
+    checkHash(value, call(read(value, 'context'), 'getHeaders'), found);
     for (const name of partFields) next(read(value, name));
     next(call(value, 'getMessage') ?? call(value, 'getPacket'));
     // After the parts: the id that SNS gave a message outlasts that of SQS.
     found.brokers.push(brokerIdOf(value), ...headers.map((each) => headerOf(each, 'Nats-Msg-Id')));
+  }
+}
+
+/** A body that does not have the hash in its headers is not the one that they were made for. */
+function checkHash(message: object, headers: unknown, found: Candidates): void {
+  const [id, hash] = [uuidOf(headerOf(headers, 'eventId')), textOf(headerOf(headers, 'eventHash'))];
+  if (id === null || hash === null || !generated.test(id)) return;
+  const body = bodyFields.map((name) => read(message, name)).find((each) => each !== undefined);
+  if (body === undefined) return;
+  const text = textOf(body);
+  const parsed = text === null ? undefined : parse(text);
+  try {
+    const difference = hashBody(has(parsed, 'pattern', 'data') ? read(parsed, 'data') : (parsed ?? body));
+    if (difference !== hash && hashBody(body) !== hash) found.shared.set(id, { difference, mayBeOriginal: false });
+  } catch {
+    // A client has made something of the body that is not JSON, so the header alone counts.
   }
 }
 
@@ -124,15 +188,46 @@ function isJob(value: unknown): boolean {
 /** A job id is often that of an entity and is used again, so it stands alone only where the data cannot hold an `eventId`. */
 function collectJob(job: unknown, found: Candidates): void {
   const [id, data] = [read(job, 'id'), read(job, 'data')];
+  const parts = [queueOf(job), id, read(job, 'timestamp')];
+  const own = toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each)))));
   // All runs of a repeatable job have the same data.
   if (!has(read(job, 'opts'), 'repeat') && !has(job, 'repeatJobKey')) {
-    found.bodies.push(read(typeof data === 'string' ? parse(data) : data, 'eventId'));
+    const body = typeof data === 'string' ? parse(data) : data;
+    const inData = uuidOf(read(body, 'eventId'));
+    const isQuiet = hasOwnOptions(job);
+    const sharing = inData === null || isQuiet ? null : findSharing(job, body, inData, own);
+    if (isQuiet) found.headers.push(read(read(job, 'opts'), 'eventId'));
+    if (inData !== null && sharing !== null) found.shared.set(inData, sharing);
+    found.bodies.push(inData);
     if (!isRecord(data)) found.brokers.push(id);
   }
-  const parts = [read(job, 'queueName') ?? read(read(job, 'queue'), 'name'), id, read(job, 'timestamp')];
-  found.brokers.push(
-    toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each))))),
-  );
+  found.brokers.push(own);
+}
+
+function queueOf(job: unknown): unknown {
+  return read(job, 'queueName') ?? read(read(job, 'queue'), 'name');
+}
+
+/** Whether a quiet scope has made the options for this job. In a sandbox of Bull, a job does not know its queue. */
+function hasOwnOptions(job: unknown): boolean {
+  const [target, queue] = [textOf(read(read(job, 'opts'), 'eventFor')), textOf(queueOf(job))];
+  const name = `/${String(read(job, 'name'))}`;
+  return queue === null ? target?.endsWith(name) === true : target === queue + name;
+}
+
+/**
+ * A worker that spreads its data into new jobs gives all of them its `eventId`. A scope that puts a generated id into the data
+ * also sets a `jobId`, which the relay's copy has too. An integration event, and an id of the application's own, may come without one.
+ */
+function findSharing(job: unknown, body: unknown, eventId: string, own: string): Sharing | null {
+  const jobId = String(read(job, 'id'));
+  const isEvent = has(body, 'occurredAt');
+  if (!isEvent && jobId.toLowerCase().startsWith(eventId)) return null;
+  if (isEvent || !generated.test(eventId))
+    return { difference: `${String(read(job, 'name'))} ${hashBody(body)}`, mayBeOriginal: true };
+  return has(read(job, 'opts'), 'jobId')
+    ? { difference: jobId, mayBeOriginal: true }
+    : { difference: own, mayBeOriginal: false };
 }
 
 /** A UUID of version 8 (RFC 9562), from the hash of a name. */

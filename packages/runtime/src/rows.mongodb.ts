@@ -118,3 +118,9 @@ export async function forgetDelivery(transaction: Transaction, eventId: string, 
     { session: transaction },
   );
 }
+
+export async function hasDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
+  const delivery = { event_id: eventId.toLowerCase(), consumer };
+  const inbox = collectionOf<InboxDocument>(transaction, settings.inbox);
+  return (await inbox.findOne(delivery, { session: transaction })) !== null;
+}

@@ -82,3 +82,8 @@ export async function forgetDelivery(transaction: Handle, eventId: string, consu
     consumer,
   ]);
 }
+
+export async function hasDelivery(transaction: Handle, eventId: string, consumer: string): Promise<boolean> {
+  const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`;
+  return (await run(transaction, find, [eventId, consumer])).rows.length > 0;
+}

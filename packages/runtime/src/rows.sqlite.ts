@@ -61,3 +61,8 @@ export async function recordDelivery(
   ]);
   return rows[0]?.first === 1;
 }
+
+export async function hasDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
+  const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = ? AND consumer = ?`;
+  return (await run(transaction, find, [toBytes(eventId), consumer])).rows.length > 0;
+}

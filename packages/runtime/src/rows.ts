@@ -91,3 +91,8 @@ export async function recordDelivery(
 export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
   await run(transaction, `DELETE FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2`, [eventId, consumer]);
 }
+
+export async function hasDelivery(transaction: Handle, eventId: string, consumer: string): Promise<boolean> {
+  const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2`;
+  return (await run(transaction, find, [eventId, consumer])).rows.length > 0;
+}

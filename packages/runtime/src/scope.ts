@@ -70,6 +70,8 @@ export interface EventIds {
   /** The application's own, in the headers and in the bodies of the messages so far. */
   readonly inHeaders: Set<string>;
   readonly inBodies: Set<string>;
+  /** How often a bus has found a copied id. */
+  copies?: number;
 }
 
 /** The transaction of a scope whose queries join at the pool. */
@@ -146,6 +148,9 @@ export interface Queue {
 
 export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
 
+/** Set for the work of an outermost scope that is switched off. Its messages must still not pass on the id of another. */
+export const switchedOff = processWide('switchedOff', new AsyncLocalStorage<Pick<Scope, 'options' | 'eventIds'>>());
+
 /** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
 export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = processWide(
   'joins',
@@ -156,8 +161,18 @@ export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope:
 export const runtime: Record<string, unknown> = processWide('runtime', {
   waitFor,
   afterCommit,
-  eventIds: () => openFrame()?.scope.eventIds,
+  eventIds: currentEventIds,
+  sending() {
+    const frame = openFrame();
+    const isQuiet = (frame ?? switchedOff.getStore())?.options.quiet === true;
+    const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
+    return { isQuiet, isAnswered: isQuiet && isInPlace };
+  },
 });
+
+export function currentEventIds(): EventIds | undefined {
+  return (openFrame()?.scope ?? switchedOff.getStore())?.eventIds;
+}
 
 /** One for the process, so that with several services in it a library finds the one whose scope is running. */
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
@@ -206,7 +221,8 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
 function open<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
-  if (options.isOff === true) return outside(work);
+  if (options.isOff === true)
+    return switchedOff.run({ options, eventIds: createEventIds() }, () => runtimes.run(runtime, () => outside(work)));
   let scope: Scope;
   const attempt = (): Promise<T> =>
     runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
@@ -216,8 +232,11 @@ function open<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
 /** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
 const abandoned = new WeakSet<Scope>();
 
+function createEventIds(): EventIds {
+  return { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
+}
+
 function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
-  const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
   const scope: Scope = {
     options,
     transaction,
@@ -225,7 +244,7 @@ function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scop
     deliveries: [],
     hasCommittedEarly: false,
     pending: new Set(),
-    eventIds,
+    eventIds: createEventIds(),
     deferred: [],
     failure: null,
     isOpen: true,

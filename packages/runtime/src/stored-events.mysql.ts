@@ -9,7 +9,7 @@ export interface StoredEvent {
   readonly type: string;
   readonly aggregateType: string;
   readonly aggregateId: string;
-  /** The message, with its `eventId`. */
+  /** The message as it is sent. */
   readonly payload: unknown;
 }
 

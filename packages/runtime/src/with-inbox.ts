@@ -2,8 +2,9 @@ import { isCopyAtOnce, repeat } from './conflicts.js';
 import type { Transaction } from './database.js';
 import { driver } from './driver.js';
 import { countDelivery } from './inbox-metrics.js';
-import { messageIdOf } from './message-id.js';
-import { recordDelivery } from './rows.js';
+import { identify, noteSource } from './message-id.js';
+import type { MessageIds } from './message-id.js';
+import * as rows from './rows.js';
 import { ScopeTransaction } from './scope-transaction.js';
 import { inOwnTurn } from './scope-turns.js';
 import { afterCommit, frames, openFrame, runScope, runtime, withOutbox } from './scope.js';
@@ -43,12 +44,13 @@ export interface InboxOptions {
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
   const scope: ScopeOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
-  const id = messageIdOf(options.message);
-  if (id === null) return withOutbox(scope, work);
+  const ids = identify(options.message);
+  if (ids === null) return withOutbox(scope, work);
+  const { id, eventId } = ids;
   let recorded: RecordedDelivery | undefined;
   const run = async (): Promise<T> => {
     const open = openFrame()?.scope;
-    open?.eventIds.received.add(id);
+    open?.eventIds.received.add(eventId);
     recorded = open?.deliveries.find((each) => each.id === id && each.consumer === options.consumer && !each.hasFailed);
     try {
       return await work();
@@ -57,7 +59,7 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
       throw error;
     }
   };
-  const delivery = { id, options, owner: (await ownerOf(options)).owner };
+  const delivery = { ...ids, options, owner: (await ownerOf(options)).owner };
   if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, run));
   if (options.record !== 'before' && mayBeJoined(delivery)) {
     const { isFirst, result } = await withOutbox({ ...scope, inbox: 'recorded' }, async () => {
@@ -80,24 +82,37 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   return undefined;
 }
 
-interface Delivery {
-  readonly id: string;
+/**
+ * Returns `body`, which was parsed from `message`. For a wrapper that passes only the body to its subscribers: an inbox that is
+ * given this object also reads the id in the message's headers or options.
+ */
+export function fromMessage<Body>(message: unknown, body: Body): Body {
+  noteSource(body, message);
+  return body;
+}
+
+interface Delivery extends MessageIds {
   readonly options: InboxOptions;
   /** The connection pool. */
   readonly owner: object;
 }
 
-/** An older `rows` file takes no type. */
-const recordWithType: (transaction: Transaction, id: string, consumer: string, type?: string) => Promise<boolean> =
-  recordDelivery;
+/** An older `rows` file takes no type, and cannot look a record up. */
+const inbox: {
+  recordDelivery(transaction: Transaction, id: string, consumer: string, type?: string): Promise<boolean>;
+  hasDelivery?(transaction: Transaction, id: string, consumer: string): Promise<boolean>;
+} = rows;
 
-async function record(
-  { id, options: { consumer, type }, owner }: Delivery,
-  transaction: ScopeTransaction,
-): Promise<boolean> {
-  const { handle } = await transaction.open(owner);
-  const isFirst = await recordWithType(handle, id, consumer, type?.slice(0, 255));
-  countDelivery(consumer, isFirst);
+/** Returns whether the delivery is the first. */
+async function recordIn(handle: Transaction, { id, eventId, hasFormerId, options }: Delivery): Promise<boolean> {
+  const isNew = await inbox.recordDelivery(handle, id, options.consumer, options.type?.slice(0, 255));
+  return isNew && !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, options.consumer)) === true);
+}
+
+async function record(delivery: Delivery, transaction: ScopeTransaction): Promise<boolean> {
+  const { handle } = await transaction.open(delivery.owner);
+  const isFirst = await recordIn(handle, delivery);
+  countDelivery(delivery.options.consumer, isFirst);
   return isFirst;
 }
 
@@ -124,11 +139,11 @@ function mayBeJoined({ owner }: Delivery): boolean {
   return runtime['recordInScope'] !== undefined && !unjoined.has(owner);
 }
 
-async function recordThroughPool({ id, options: { consumer, type }, owner }: Delivery): Promise<boolean | null> {
+async function recordThroughPool(delivery: Delivery): Promise<boolean | null> {
+  const { id, owner } = delivery;
+  const { consumer } = delivery.options;
   const recordInScope = runtime['recordInScope'] as RecordInScope;
-  const isFirst = await recordInScope({ id, consumer, owner }, (handle) =>
-    recordWithType(handle, id, consumer, type?.slice(0, 255)),
-  );
+  const isFirst = await recordInScope({ id, consumer, owner }, (handle) => recordIn(handle, delivery));
   if (isFirst !== null) countDelivery(consumer, isFirst);
   return isFirst;
 }

@@ -39,7 +39,7 @@ describe('the id of a message', () => {
     ["kafkajs's payload", { topic: 'a', partition: 0, message: kafka }],
     ['a repeated Kafka header', { value: null, headers: { eventId: [Buffer.from(id)] } }],
     ['node-rdkafka', { value: plain, headers: [{ a: plain }, { eventId: Buffer.from(id) }] }],
-    ["a job's data", job({ id: other, data: body })],
+    ["a job's data", job({ id, data: body })],
     ['a job whose data is a list', job({ id, data: [1] })],
     ["SQS's attribute", sqs('plain', { MessageAttributes: { eventId: { DataType: 'String', StringValue: id } } })],
     ["SQS's body", sqs(text)],

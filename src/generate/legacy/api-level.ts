@@ -13,6 +13,7 @@ type Sign = readonly [level: number, files: readonly string[], text: RegExp, bes
 const LIBRARY: readonly Sign[] = [
   [3, ['capture'], /notesSend/],
   [3, ['buses/message'], /hashedAt/],
+  [5, ['buses/event-id'], /isQuiet/],
 ];
 
 /** The folder `runtime/` came with level 3. */
@@ -22,6 +23,7 @@ const NODE: readonly Sign[] = [
   [4, ['pool/mongodb-client'], /BulkOp/],
   [4, ['pool/postgres-js'], /[.']file\b/],
   [5, ['scope'], /\bquiet\b/],
+  [5, ['message-id'], /eventFor/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [

@@ -1,6 +1,7 @@
 import type { Bus } from '../capture.js';
 import { readAmqp, splitArguments } from './amqplib.js';
 import { contentWithId, toJson, valueWithId } from './body.js';
+import { idForBody } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, clientOf, describe, toText } from './message.js';
 import { isObject } from './snapshot.js';
 
@@ -13,7 +14,7 @@ export const channelWrapperBus: Bus & { readonly clientFields: readonly string[]
     const isJson = Boolean(clientOf('channelWrapperBus', call)['_json']);
     const { address, body, options } = splitArguments(call);
     const id = newId();
-    const sent = isJson ? valueWithId(body, id) : contentWithId(toBytes(body), id);
+    const sent = isJson ? valueWithId(body, idForBody(id), id) : contentWithId(toBytes(body), idForBody(id), id);
     const content = isJson ? toJson(sent) : (sent as Buffer);
     if (content === undefined) throw cannotStore(`its content is ${describe(body)}`);
     const { message, properties } = readAmqp(id, { address, content, options });

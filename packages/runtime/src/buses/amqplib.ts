@@ -1,7 +1,7 @@
 import type { Bus, CapturedMessage, ClientCall } from '../capture.js';
 import { contentWithId, storeContent } from './body.js';
 import type { Content } from './body.js';
-import { ownId } from './event-id.js';
+import { idForBody, ownId } from './event-id.js';
 import {
   answerCallback,
   assertMethod,
@@ -24,7 +24,7 @@ export const amqpBus: Bus = {
     const { address, body, options } = splitArguments(call);
     if (!Buffer.isBuffer(body)) throw cannotStore(`its content is ${describe(body)}, and amqplib takes only a Buffer`);
     const id = newId();
-    const content = contentWithId(body, id);
+    const content = contentWithId(body, idForBody(id), id);
     const { message, properties } = readAmqp(id, { address, content, options });
     const hasCallback = answerCallback(call.args) !== call.args;
     return {
@@ -56,7 +56,7 @@ export function readAmqp(
   { address, content, options }: AmqpPublish,
 ): { message: CapturedMessage; properties: Fields } {
   const { headers: given, ...rest } = snapshot(options);
-  const headers = headersWithId(given, id);
+  const headers = headersWithId(given, id, content);
   const others = { ...rest, messageId: ownId(rest['messageId'], id) };
   const [exchange, routingKey = ''] = address.length === 1 ? ['', ...address] : address;
   const target =

@@ -1,7 +1,7 @@
 import { createHash } from 'crypto';
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../capture.js';
 import { contentWithId, idBytes, parseObject, storeContent } from './body.js';
-import { keepsHeader, ownId } from './event-id.js';
+import { hashHeader, idForBody, keepsHeader, ownId } from './event-id.js';
 import {
   answerCallback,
   assertMethod,
@@ -118,9 +118,9 @@ export function hasRoomForIds(entries: readonly Fields[], bodyField: string): bo
 }
 
 export function readSqsEntry(entry: Fields, queueUrl: unknown, ids: Ids): ReadEntry {
-  const body = contentWithId(String(entry['MessageBody']), ids.addedId, ids.id);
+  const body = textWithId(String(entry['MessageBody']), entry, ids);
   const { hashedAt, ...deduplication } = deduplicate(entry, { destination: queueUrl, body: entry['MessageBody'] }, ids);
-  const sent: Fields = { ...entry, ...idFields(entry, ids), ...deduplication, MessageBody: body };
+  const sent: Fields = { ...entry, ...idFields(entry, ids, body), ...deduplication, MessageBody: body };
   const {
     MessageAttributes: headers,
     MessageGroupId: key,
@@ -142,10 +142,9 @@ const targets = ['TopicArn', 'TargetArn', 'PhoneNumber'];
 function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
   const target = targets.find((name) => request[name] !== undefined) ?? 'TopicArn';
   const text = String(entry['Message']);
-  const body =
-    entry['MessageStructure'] === 'json' ? structureWithIds(text, ids) : contentWithId(text, ids.addedId, ids.id);
+  const body = entry['MessageStructure'] === 'json' ? structureWithIds(text, ids) : textWithId(text, entry, ids);
   const { hashedAt, ...deduplication } = deduplicate(entry, { destination: request[target], body: text }, ids);
-  const sent: Fields = { ...entry, ...idFields(entry, ids), ...deduplication, Message: body };
+  const sent: Fields = { ...entry, ...idFields(entry, ids, body), ...deduplication, Message: body };
   const { MessageAttributes: headers, MessageGroupId: key, ...rest } = without(sent, ['Id', 'Message', ...targets]);
   const options = target === 'TopicArn' ? rest : { ...rest, target };
   return {
@@ -186,15 +185,29 @@ function without(fields: Fields, names: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
 }
 
-/** SQS takes ten attributes, also from SNS. */
-function idFields(entry: Fields, { id, addedId }: Ids): Fields {
+/** Returns how many attributes an entry can gain, `eventId` included. SQS takes ten, also from SNS. */
+function roomIn(entry: Fields): number {
+  return 10 - Object.keys(without(fieldsOf(entry['MessageAttributes']), ['eventId'])).length;
+}
+
+function textWithId(text: string, entry: Fields, { id, addedId }: Ids): string {
+  return contentWithId(text, roomIn(entry) > 0 ? idForBody(addedId) : addedId, id);
+}
+
+function idFields(entry: Fields, { id, addedId }: Ids, body: string): Fields {
   const attributes = fieldsOf(entry['MessageAttributes']);
   const given = attributes['eventId'];
   const setsId =
-    given === undefined
-      ? addedId !== null && Object.keys(attributes).length < 10
-      : !keepsHeader(fieldsOf(given)['StringValue'] ?? given);
-  return setsId ? { MessageAttributes: { ...attributes, eventId: { DataType: 'String', StringValue: id } } } : {};
+    given === undefined ? addedId !== null && roomIn(entry) > 0 : !keepsHeader(fieldsOf(given)['StringValue'] ?? given);
+  if (!setsId) return {};
+  const hash = addedId !== null && roomIn(entry) > 1 && entry['MessageStructure'] !== 'json' ? hashHeader(body) : null;
+  return {
+    MessageAttributes: {
+      ...(given === undefined ? attributes : without(attributes, ['eventHash'])),
+      eventId: { DataType: 'String', StringValue: id },
+      ...(hash === null ? {} : { eventHash: { DataType: 'String', StringValue: hash } }),
+    },
+  };
 }
 
 /**

@@ -1,13 +1,24 @@
+import { hashBody } from '../body-hash.js';
+
 /** What the running scope knows about ids. A bus may be in a shared library, which cannot import the scope. */
 interface EventIds {
   readonly received: ReadonlySet<string>;
   readonly made: ReadonlySet<string>;
   readonly inHeaders: Set<string>;
+  /** How often a copied id has been found. */
+  copies?: number;
+}
+
+/** How the running scope sends. An older run time does not tell. */
+interface Sending {
+  readonly isQuiet: boolean;
+  /** Whether the caller gets the broker's own answer, and not a stand-in. */
+  readonly isAnswered: boolean;
 }
 
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
 const shared = globalThis as unknown as {
-  [runtimesKey]?: { getStore(): { eventIds?(): EventIds | undefined } | undefined };
+  [runtimesKey]?: { getStore(): { eventIds?(): EventIds | undefined; sending?(): Sending } | undefined };
 };
 
 const uuid = /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/;
@@ -22,7 +33,26 @@ export function isCopiedId(value: unknown): boolean {
   const id = uuidOf(value);
   if (id === null) return false;
   const ids = scopeIds();
-  return ids?.received.has(id) === true || (generated.test(id) && ids?.made.has(id) !== true);
+  const isCopied = ids?.received.has(id) === true || (generated.test(id) && ids?.made.has(id) !== true);
+  if (isCopied && ids !== undefined) ids.copies = (ids.copies ?? 0) + 1;
+  return isCopied;
+}
+
+export function sending(): Sending {
+  return shared[runtimesKey]?.getStore()?.sending?.() ?? { isQuiet: false, isAnswered: false };
+}
+
+/** Returns the id to add to the body of a message that also has it elsewhere. A quiet scope adds none. */
+export function idForBody(id: string | null): string | null {
+  return sending().isQuiet ? null : id;
+}
+
+/**
+ * Returns the header `eventHash` of a quiet scope, or null. By it an inbox sees that a subscriber has copied the headers of one
+ * message onto another.
+ */
+export function hashHeader(body: unknown): string | null {
+  return sending().isQuiet ? hashBody(body) : null;
 }
 
 /** Returns the caller's value for a broker's own id, or the event's id if that value is missing or copied. */

@@ -1,6 +1,7 @@
 import type { Bus } from '../capture.js';
 import { readAmqp, splitArguments } from './amqplib.js';
 import { contentWithId, isContent, toJson } from './body.js';
+import { idForBody } from './event-id.js';
 import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from './message.js';
 import type { Fields } from './snapshot.js';
 
@@ -14,7 +15,8 @@ export const golevelupBus: Bus & { readonly clientFields: readonly string[] } = 
     const config = fieldsOf(client['configuration'] ?? client['config']);
     const { address, body, options } = splitArguments(call);
     const id = newId();
-    const content = contentWithId(serialize(typeof body === 'string' ? contentWithId(body, id) : body, config), id);
+    const given = typeof body === 'string' ? contentWithId(body, idForBody(id), id) : body;
+    const content = contentWithId(serialize(given, config), idForBody(id), id);
     const { message, properties } = readAmqp(id, {
       address,
       content,

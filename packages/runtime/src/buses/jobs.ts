@@ -1,7 +1,7 @@
 import type { CapturedMessage } from '../capture.js';
 import { idBytes, storeValue, toJson, valueWithId } from './body.js';
-import { ownId } from './event-id.js';
-import { dueAfter, fieldsOf, toMessage } from './message.js';
+import { isCopiedId, ownId, sending } from './event-id.js';
+import { dueAfter, fieldsOf, toMessage, toText } from './message.js';
 import type { Envelope } from './message.js';
 import { snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
@@ -31,30 +31,40 @@ export interface ReadJob {
 }
 
 /**
+ * A quiet scope puts the id into the options, and `eventFor` beside it, by which an inbox sees options that were copied from
+ * another job. The queue numbers the job itself, unless the caller gets a stand-in, whose id has to be known before the send.
  * A repeatable job gets no id: a `jobId` would make a new schedule of each call, and all its runs would have one `eventId`.
  */
 export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
-  const given = snapshot(fieldsOf(job.opts));
+  const { isQuiet, isAnswered } = sending();
+  const given = withoutCopiedId(snapshot(fieldsOf(job.opts)));
   const { delay, ...options } = { ...snapshot(queue.defaults), ...given } as Fields;
   const repeats = Boolean(options['repeat']);
-  const jobId = repeats ? given['jobId'] : ownId(given['jobId'] || undefined, id);
+  const keepsJobId = repeats || (isAnswered && !isCopiedId(given['jobId']));
+  const jobId = keepsJobId ? given['jobId'] : ownId(given['jobId'] || undefined, id);
+  const ids = isQuiet && !repeats ? { eventId: id, eventFor: `${toText(queue.name)}/${toText(job.name)}` } : {};
   const data = valueWithId(
     job.data,
-    repeats || !hasRoom(job.data, options['sizeLimit']) ? null : id,
+    repeats || isQuiet || !hasRoom(job.data, options['sizeLimit']) ? null : id,
     repeats ? null : id,
   );
-  const storedId = queue.storedId === undefined ? jobId : queue.storedId(jobId, data);
+  const storedId = queue.storedId === undefined ? jobId : queue.storedId(repeats ? jobId : jobId || id, data);
   const dueAt = dueAfter(delay, Number(options['timestamp']) || Date.now());
   const envelope = {
     destination: queue.name,
     prefix: queue.prefix,
     server: queue.server,
     name: job.name,
-    options: { ...options, jobId: storedId },
+    options: { ...options, ...ids, jobId: storedId ?? (isAnswered ? options['jobId'] : undefined) },
     dueAt,
   };
-  const sent = { name: job.name, data, opts: jobId === undefined ? given : { ...given, jobId } };
+  const sent = { name: job.name, data, opts: { ...given, ...ids, ...(jobId === undefined ? {} : { jobId }) } };
   return { message: toMessage(id, storeValue(data), envelope), sent, result: { ...snapshot(sent), id: storedId } };
+}
+
+function withoutCopiedId(options: Fields): Fields {
+  const { eventId, eventFor, ...rest } = options;
+  return eventFor !== undefined && isCopiedId(eventId) ? rest : options;
 }
 
 function hasRoom(data: unknown, sizeLimit: unknown): boolean {

@@ -1,5 +1,6 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { contentWithId, isContent, storeContent } from './body.js';
+import { idForBody } from './event-id.js';
 import { assertMethod, cannotStore, describe, fieldsOf, headersWithId, listOf, toMessage } from './message.js';
 import { snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
@@ -48,10 +49,10 @@ function readMessage(
     throw cannotStore(
       `its value for the topic '${String(topic)}' is ${describe(given)}, not a string, a Buffer or null`,
     );
-  const value = isContent(given) ? contentWithId(given, id) : null;
+  const value = isContent(given) ? contentWithId(given, idForBody(id), id) : null;
   const fields = snapshot(rest);
   const { key, partition, timestamp } = fields;
-  const headers = headersWithId(fields['headers'], id);
+  const headers = headersWithId(fields['headers'], id, value);
   return {
     sent: { ...fields, value, headers },
     message: toMessage(id, storeContent(value), {

@@ -2,7 +2,7 @@ import type { CapturedMessage, ClientCall } from '../capture.js';
 import type { Delivery } from '../delivery.js';
 import { textOf } from './body.js';
 import type { StoredBody } from './body.js';
-import { keepsHeader } from './event-id.js';
+import { hashHeader, keepsHeader } from './event-id.js';
 import { isObject, isStorable, pack } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
@@ -67,10 +67,13 @@ export function listOf(value: unknown, what: string): readonly unknown[] {
   return value;
 }
 
-/** Adds the id to headers, unless the caller has set one of its own. */
-export function headersWithId(headers: unknown, id: unknown): Fields {
-  const fields = fieldsOf(headers);
-  return { ...fields, eventId: keepsHeader(fields['eventId']) ? fields['eventId'] : id };
+/** Adds the id to headers, unless the caller has set one of its own. With a `body`, a quiet scope also adds its hash. */
+export function headersWithId(headers: unknown, id: unknown, body?: unknown): Fields {
+  const fields: Record<string, unknown> = { ...fieldsOf(headers) };
+  if (keepsHeader(fields['eventId'])) return fields;
+  if ('eventId' in fields) delete fields['eventHash'];
+  const eventHash = body === undefined || 'eventHash' in fields ? null : hashHeader(body);
+  return { ...fields, eventId: id, ...(eventHash === null ? {} : { eventHash }) };
 }
 
 /** Returns when a message with this delay is due, or undefined if it has none. */

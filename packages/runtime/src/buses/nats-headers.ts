@@ -1,11 +1,11 @@
-import { isCopiedId, keepsHeader } from './event-id.js';
+import { hashHeader, isCopiedId, keepsHeader } from './event-id.js';
 
 /** Headers as the NATS clients take them. They read them through `encode`, `has` and `set`. */
 export class NatsHeaders {
   private readonly fields = new Map<string, string[]>();
 
   /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. `replacement` takes the place of copied ids. */
-  constructor(given: unknown, id: string | null, replacement: string | null = id) {
+  constructor(given: unknown, id: string | null, replacement: string | null = id, body?: unknown) {
     const isIterable = Symbol.iterator in Object(given) && typeof given === 'object';
     // Nest 12 also takes a plain object.
     const entries: [string, unknown][] = isIterable
@@ -13,7 +13,12 @@ export class NatsHeaders {
       : Object.entries(Object(given) as object);
     for (const [name, values] of entries) this.fields.set(name, [values].flat().map(String));
     if (replacement === null) return;
-    if (this.has('eventId') ? !keepsHeader(this.get('eventId')) : id !== null) this.set('eventId', replacement);
+    if (this.has('eventId') ? !keepsHeader(this.get('eventId')) : id !== null) {
+      if (this.has('eventId')) this.fields.delete('eventHash');
+      this.set('eventId', replacement);
+      const hash = id === null || body === undefined ? null : hashHeader(body);
+      if (hash !== null) this.set('eventHash', hash);
+    }
     // A stream would drop the message as a duplicate of the one that it was copied from.
     if (isCopiedId(this.get('Nats-Msg-Id'))) this.set('Nats-Msg-Id', replacement);
   }

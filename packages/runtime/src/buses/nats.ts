@@ -1,6 +1,6 @@
 import type { Bus, CapturedCall, ClientCall } from '../capture.js';
 import { contentWithId, idBytes, isContent, storeContent } from './body.js';
-import { isCopiedId } from './event-id.js';
+import { idForBody, isCopiedId } from './event-id.js';
 import { assertMethod, cannotStore, describe, fieldsOf, toMessage } from './message.js';
 import { NatsHeaders } from './nats-headers.js';
 import { snapshot } from './snapshot.js';
@@ -32,8 +32,8 @@ function readPublish({ client, args }: ClientCall, id: string, isJetStream: bool
   const { headers: given, ...rest } = fieldsOf(settings);
   const size = Buffer.byteLength(body) + new NatsHeaders(given, null).encode().length;
   const addedId = size + idBytes > maxPayloadOf(client) ? null : id;
-  const content = contentWithId(body, addedId, id);
-  const headers = new NatsHeaders(given, addedId, id);
+  const content = contentWithId(body, idForBody(addedId), id);
+  const headers = new NatsHeaders(given, addedId, id, content);
   const needsId = isJetStream && addedId !== null && !rest['msgID'] && !headers.has('Nats-Msg-Id');
   const options = { ...snapshot(rest), ...(needsId || isCopiedId(rest['msgID']) ? { msgID: id } : {}) };
   const envelope = {

@@ -1,7 +1,8 @@
+import * as microservices from '@nestjs/microservices';
 import { isObservable, of } from 'rxjs';
 import type { Bus } from '../capture.js';
 import { storeValue, valueWithId } from './body.js';
-import { ownId } from './event-id.js';
+import { idForBody, ownId, sending } from './event-id.js';
 import { assertMethod, fieldsOf, headersWithId, toMessage } from './message.js';
 import type { Envelope } from './message.js';
 import { NatsHeaders } from './nats-headers.js';
@@ -10,7 +11,7 @@ import type { Fields } from './snapshot.js';
 
 /**
  * `emit` of Nest's ClientProxy, on any transport.
- * Plain data on RabbitMQ, MQTT and NATS has the id only in its body. In the relay, a custom serializer gets parsed JSON, so
+ * A quiet scope sends plain data in a record where that has headers. Other plain data has the id only in its body. In the relay, a custom serializer gets parsed JSON, so
  * a Date is a string there, and the hook of `setOnDispatchHook` runs again, outside the request.
  */
 export const nestBus: Bus = {
@@ -45,17 +46,36 @@ interface ReadData extends Pick<Envelope, 'key' | 'headers' | 'options'> {
   readonly body: unknown;
 }
 
+const records = ['RmqRecord', 'MqttRecord', 'NatsRecord'];
+
 function readData(data: unknown, id: string, client: unknown): ReadData {
-  const record = ['RmqRecord', 'MqttRecord', 'NatsRecord'].find((name) => isInstance(data, name));
-  if (record !== undefined) return readRecord(record, fieldsOf(data), id);
+  const record = records.find((name) => isInstance(data, name));
+  if (record !== undefined) return readRecord(record, fieldsOf(data), id, client);
   const isKafkaRecord = isObject(data) && ('key' in data || 'value' in data);
   const { serializer } = fieldsOf(client);
   if (isInstance(serializer, 'KafkaRequestSerializer', true))
     return readKafka(isKafkaRecord && takesAsRecord(serializer, fieldsOf(data)) ? fieldsOf(data) : { value: data }, id);
   if (isKafkaRecord && (client === undefined || isInstance(client, 'ClientKafka')))
     return readKeyAndValue(fieldsOf(data), id);
+  const wrapped = sending().isQuiet ? toRecord(data, fieldsOf(client)) : null;
+  if (wrapped !== null) return readData(wrapped, id, client);
   const body = valueWithId(data, id);
   return { sent: body, body };
+}
+
+/**
+ * Returns data in the record of the client's transport, or null if it has none. A serializer of the project's own may not know
+ * records, and MQTT has properties only from version 5 on.
+ */
+function toRecord(data: unknown, { serializer, options }: Fields): object | null {
+  const name = records.find((each) => isInstance(serializer, `${each}Serializer`, true));
+  const type = (microservices as unknown as Record<string, (new (data: unknown) => object) | undefined>)[name ?? ''];
+  if (type === undefined || (name === 'MqttRecord' && fieldsOf(options)['protocolVersion'] !== 5)) return null;
+  // The serializer knows a record by its class, and the client may come from another copy of the package.
+  const serialized = (serializer as { serialize(packet: object): unknown }).serialize({ data: new type(1) });
+  const packet = typeof serialized === 'string' ? serialized : fieldsOf(serialized)['data'];
+  const text = packet instanceof Uint8Array ? Buffer.from(packet).toString() : packet;
+  return text === 1 || text === '{"data":1}' ? new type(data) : null;
 }
 
 /** Newer versions of Nest send an object whole if it has a field that a Kafka record lacks. So the serializer is asked, with empty fields. */
@@ -64,20 +84,24 @@ function takesAsRecord(serializer: unknown, data: Fields): boolean {
   return isNil((serializer as { serialize(value: unknown): Fields }).serialize(empty)['value']);
 }
 
-function readRecord(record: string, given: Fields, id: string): ReadData {
-  const body = valueWithId(given['data'], id);
+function readRecord(record: string, given: Fields, id: string, client: unknown): ReadData {
+  const hasProperties = fieldsOf(fieldsOf(client)['options'])['protocolVersion'] === 5;
+  const body = valueWithId(given['data'], record === 'MqttRecord' && !hasProperties ? id : idForBody(id), id);
   const build = (fields: Fields): unknown =>
     Object.assign(Object.create(Object.getPrototypeOf(given) as object) as object, { data: body }, fields);
   if (record === 'NatsRecord') {
-    const headers = new NatsHeaders(given['headers'], id);
+    const headers = new NatsHeaders(given['headers'], id, id, body);
     return { sent: build({ headers }), body, headers: headers.toRecord(), options: { record } };
   }
   const options = snapshot(fieldsOf(given['options']));
   const properties = fieldsOf(options['properties']);
   const fields =
     record === 'RmqRecord'
-      ? { ...options, messageId: ownId(options['messageId'], id), headers: headersWithId(options['headers'], id) }
-      : { ...options, properties: { ...properties, userProperties: headersWithId(properties['userProperties'], id) } };
+      ? { ...options, messageId: ownId(options['messageId'], id), headers: headersWithId(options['headers'], id, body) }
+      : {
+          ...options,
+          properties: { ...properties, userProperties: headersWithId(properties['userProperties'], id, body) },
+        };
   return { sent: build({ options: fields }), body, options: { record, fields } };
 }
 
@@ -85,15 +109,15 @@ function readRecord(record: string, given: Fields, id: string): ReadData {
 function readKafka({ key: givenKey, value, headers: givenHeaders, ...rest }: Fields, id: string): ReadData {
   const key = encodeForKafka(givenKey, null);
   const body = encodeForKafka(value, id);
-  const headers = headersWithId(snapshot(givenHeaders), id);
+  const headers = headersWithId(snapshot(givenHeaders), id, body);
   const fields = snapshot({ partition: rest['partition'], timestamp: rest['timestamp'] });
   return { sent: { ...fields, key, value: body, headers }, body, key, headers, options: { record: 'kafka', fields } };
 }
 
 function encodeForKafka(value: unknown, id: string | null): unknown {
   if (isNil(value)) return null;
-  if (typeof value === 'string' || Buffer.isBuffer(value)) return valueWithId(value, id);
-  return valueWithId(hasOwnText(value) ? String(value) : JSON.stringify(value), id);
+  const isEncoded = typeof value === 'string' || Buffer.isBuffer(value);
+  return valueWithId(isEncoded ? value : hasOwnText(value) ? String(value) : JSON.stringify(value), idForBody(id), id);
 }
 
 /** Whether Nest sends a Kafka key or value by its `toString`. */
@@ -130,7 +154,7 @@ function normalize(pattern: unknown): string {
   return `{${names.map((name) => `${quote(name)}:${typeof pattern[name] === 'string' ? quote(String(pattern[name])) : normalize(pattern[name])}`).join(',')}}`;
 }
 
-/** `instanceof` by the name of the class, so that this file needs no import from Nest. */
+/** `instanceof` by the name of the class, which also holds for another copy of Nest. */
 function isInstance(value: unknown, className: string, isExact = false): boolean {
   const prototype: unknown = isObject(value) ? Object.getPrototypeOf(value) : null;
   if (!isObject(prototype)) return false;

@@ -1,7 +1,7 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, isContent, storeContent, valueWithId } from './body.js';
 import type { Content } from './body.js';
-import { keepsHeader } from './event-id.js';
+import { hashHeader, idForBody, keepsHeader } from './event-id.js';
 import {
   answerCallback,
   assertMethod,
@@ -26,14 +26,12 @@ export const rdkafkaBus: Bus = {
     const isHighLevel = typeof call.args[call.args.length - 1] === 'function';
     const givenHeaders = isHighLevel ? call.args.slice(0, -1)[5] : call.args[6];
     const id = newId();
-    const value = valueWithId(givenValue, id);
+    const value = valueWithId(givenValue, idForBody(id), id);
     const key = snapshot(givenKey);
-    const headers = snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf);
-    const idAt = headers.findIndex((header) => 'eventId' in header);
-    if (idAt === -1) headers.push({ eventId: id });
-    else if (!keepsHeader(headers[idAt]?.['eventId'])) headers[idAt] = { eventId: id };
     const { keySerializer, valueSerializer } = fieldsOf(call.client);
-    const message = toMessage(id, storeContent(serialize('value', { topic, value }, valueSerializer)), {
+    const content = serialize('value', { topic, value }, valueSerializer);
+    const headers = withId(snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf), id, content);
+    const message = toMessage(id, storeContent(content), {
       destination: topic,
       key: serialize('key', { topic, value: key }, keySerializer),
       headers: toRecord(headers),
@@ -47,6 +45,17 @@ export const rdkafkaBus: Bus = {
     return { messages: [message], args: [topic, partition, value, key, timestamp, ...rest], result: true };
   },
 };
+
+function withId(headers: readonly Fields[], id: string, content: Content | null): readonly Fields[] {
+  const given = headers.find((header) => 'eventId' in header);
+  if (given !== undefined && keepsHeader(given['eventId'])) return headers;
+  const all =
+    given === undefined
+      ? [...headers, { eventId: id }]
+      : headers.filter((header) => !('eventHash' in header)).map((each) => (each === given ? { eventId: id } : each));
+  const eventHash = hashHeader(content);
+  return eventHash === null ? all : [...all, { eventHash }];
+}
 
 /** Only a HighLevelProducer has serializers. */
 function serialize(what: string, { topic, value }: Fields, serializer: unknown): Content | null {

@@ -1,5 +1,6 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, storeContent, toJson, valueWithId } from './body.js';
+import { idForBody } from './event-id.js';
 import {
   answerCallback,
   assertMethod,
@@ -26,10 +27,10 @@ export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
     const bodyField = call.method === 'publish' ? 'data' : 'json';
     const given = call.method === 'publishMessage' ? fieldsOf(first) : { [bodyField]: first, attributes: second };
     const id = newId();
-    const { body, content } = readBody(given, id);
     const own = fieldsOf(given['attributes']);
-    const attributes =
-      'eventId' in own || Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
+    const room = maxAttributes - Object.keys(own).length + Number('eventId' in own);
+    const { body, content } = readBody(given, room > 0 ? idForBody(id) : id, id);
+    const attributes = room > 0 ? headersWithId(own, id, room > 1 ? (content ?? '') : undefined) : { ...own };
     const message = toMessage(id, storeContent(content), {
       destination,
       key: given['orderingKey'] || undefined,
@@ -41,15 +42,19 @@ export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
   },
 };
 
-function readBody({ json, data }: Fields, id: string): { body: Fields; content: Buffer | null } {
+function readBody(
+  { json, data }: Fields,
+  addedId: string | null,
+  id: string,
+): { body: Fields; content: Buffer | null } {
   if (isObject(json)) {
-    const copy = valueWithId(json, id);
+    const copy = valueWithId(json, addedId, id);
     return { body: { json: copy }, content: Buffer.from(toJson(copy) ?? '') };
   }
   if (json !== undefined && json !== null && !data) throw cannotStore(`its 'json' is ${describe(json)}, not an object`);
   if (!data) return { body: {}, content: null };
   if (!(data instanceof Uint8Array)) throw cannotStore(`its 'data' is ${describe(data)}, not a Buffer`);
-  const content = contentWithId(data, id);
+  const content = contentWithId(data, addedId, id);
   return { body: { data: content }, content };
 }
 

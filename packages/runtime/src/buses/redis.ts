@@ -1,7 +1,7 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { contentWithId, parseObject, storeContent } from './body.js';
 import type { Content } from './body.js';
-import { keepsHeader } from './event-id.js';
+import { idForBody, keepsHeader } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, fieldsOf, toMessage, toText } from './message.js';
 import { serverOf } from './redis-server.js';
 import { copyBytes, snapshot } from './snapshot.js';
@@ -25,7 +25,7 @@ export const redisPubSubBus: Bus = {
 };
 
 /**
- * `xadd` of ioredis and `xAdd` of node-redis. The id is also a field of the entry.
+ * `xadd` of ioredis and `xAdd` of node-redis. The id is a field of the entry.
  * An entry with an explicit id can be added only once, so at dual-publish the relay's copy fails.
  */
 export const redisStreamBus: Bus = {
@@ -37,7 +37,7 @@ export const redisStreamBus: Bus = {
     const bodyAt = findBody(given.fields);
     const fields = given.fields.map(([name, value], at): Field => [
       name,
-      at === bodyAt ? contentWithId(value, id) : value,
+      at === bodyAt ? contentWithId(value, idForBody(id), id) : value,
     ]);
     const idAt = fields.findIndex(([name]) => name.toString() === 'eventId');
     if (idAt === -1) fields.push(['eventId', id]);

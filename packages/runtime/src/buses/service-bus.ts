@@ -1,6 +1,6 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { storeContent, toJson, valueWithId } from './body.js';
-import { ownId } from './event-id.js';
+import { idForBody, ownId } from './event-id.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage } from './message.js';
 import { snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
@@ -47,13 +47,17 @@ function readMessage(entity: unknown, given: Fields, id: string): { sent: Fields
     );
   if ('bodyType' in given)
     throw cannotStore("it is an AmqpAnnotatedMessage. Pass a ServiceBusMessage, which has no 'bodyType'");
-  const body = valueWithId(given['body'] instanceof Uint8Array ? Buffer.from(given['body']) : given['body'], id);
+  const body = valueWithId(
+    given['body'] instanceof Uint8Array ? Buffer.from(given['body']) : given['body'],
+    idForBody(id),
+    id,
+  );
   const content = Buffer.isBuffer(body) ? body : (toJson(body) ?? 'null');
   const fields = optionNames
     .filter((name) => given[name] !== undefined)
     .map((name): [string, unknown] => [name, given[name]]);
   const options = snapshot({ ...Object.fromEntries(fields), messageId: ownId(given['messageId'], id) });
-  const headers = headersWithId(snapshot(given['applicationProperties']), id);
+  const headers = headersWithId(snapshot(given['applicationProperties']), id, body ?? null);
   return {
     sent: { ...options, body, applicationProperties: headers },
     message: toMessage(id, storeContent(content), {
