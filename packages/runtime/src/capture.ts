@@ -1,16 +1,18 @@
 import { types } from 'util';
 import { toAggregateId } from './aggregate-id.js';
+import { publishQuietly } from './capture-quiet.js';
 import { allows } from './delivery.js';
 import type { CapturedRoute, Delivery } from './delivery.js';
 import { integrationEvent, isUuid } from './integration-event.js';
 import { expectCall, reportsResult, watchResult, watchSend } from './legacy-send.js';
 import type { OnSent } from './legacy-send.js';
 import { findMock, isTestRun, lacksSettings } from './mocks.js';
-import { reportUnstored } from './scope-reports.js';
+import { isQuiet } from './scope-quiet.js';
+import { reportUnknownClient, reportUnstored } from './scope-reports.js';
 import { currentTrace } from './scope-trace.js';
 import type { Trace } from './scope-trace.js';
 import { traceMessages } from './scope-trace-messages.js';
-import { commitSoFar, currentEventIds, frames, nameOf, outside, runtime, switchedOff, track } from './scope.js';
+import { commitScope, currentEventIds, frames, nameOf, outside, runtime, switchedOff, track } from './scope.js';
 import type { Frame, ScopeOptions, SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
@@ -40,6 +42,16 @@ export interface CapturedCall {
   readonly result: unknown;
 }
 
+/** A call of a client that is made after the commit, while the code already holds something for its result. */
+export interface LateCall {
+  /** The listeners run in the same tick as the call, so that they miss nothing of an observable that has started. */
+  listen(onResult: (result: unknown) => void, onError: (error: unknown) => void): void;
+  /** `settle` turns what the client has returned into the broker's answer. */
+  toPromise(settle: (result: unknown) => unknown): Promise<unknown>;
+  /** To be awaited before the code gets the client's error. Never rejects. */
+  withdraw(): Promise<void>;
+}
+
 /** Reads the calls of one kind of client. */
 export interface Bus {
   readonly transport: string;
@@ -48,6 +60,10 @@ export interface Bus {
   read(call: ClientCall, newId: () => string): CapturedCall;
   /** Waits for a send whose result is not a promise. */
   settle?(result: unknown): Promise<unknown>;
+  /** In a quiet scope: returns what the code gets for such a send, and passes the client's result on through it. */
+  forward?(call: LateCall): unknown;
+  /** True if the client neither returns a promise nor needs a callback. */
+  readonly isSynchronous?: boolean;
 }
 
 /**
@@ -87,7 +103,7 @@ export function captureCall<Args extends unknown[] | [], Result>(
     if (onSent === undefined) return run();
     return isPlain ? watchResult(call.method, run(), onSent) : expectCall(sent, onSent, run);
   });
-  const isDirect = hasRun || lacksSettings(call.client, bus.clientFields);
+  const isDirect = hasRun || isQuiet(frame.scope) || lacksSettings(call.client, bus.clientFields);
   const result: unknown = isDirect ? answer : Promise.resolve();
   return result as Result;
 }
@@ -107,6 +123,7 @@ function frameFor({ transport }: Bus): Frame | null {
   if (frame === undefined || frame.scope.isOpen) return frame ?? null;
   const { scope, options } = frame;
   if (options.isOff === true || !options.events.some((route) => route.transport === transport)) return null;
+  if (scope.quiet !== undefined) return frame;
   reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
   if (!scope.hasCommittedEarly)
     console.error(
@@ -115,10 +132,10 @@ function frameFor({ transport }: Bus): Frame | null {
   return null;
 }
 
-type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
+export type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
 
 /** `isBlock`: the send is the callback of `captureCall`, which waits for the client's result itself. */
-type Call = ClientCall & { readonly isBlock?: boolean };
+export type Call = ClientCall & { readonly isBlock?: boolean };
 
 function traceFor({ transport }: Bus): Trace | null {
   const trace = currentTrace();
@@ -133,8 +150,10 @@ function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown
   const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
   const traced = traceMessages(trace, previewRows(trace.routes, bus, call), isMocked);
   if (frame === null) return traced.send(sendAtOnce);
+  const sendTraced: Send = (args, onSent) => traced.send(() => send(args, onSent));
+  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, (rows) => traced.link(rows));
   const before = frame.scope.deferred.length;
-  const result = defer(frame, bus, call, (args, onSent) => traced.send(() => send(args, onSent)));
+  const result = defer(frame, bus, call, sendTraced);
   traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));
   return result;
 }
@@ -148,8 +167,28 @@ function previewRows(events: readonly CapturedRoute[], bus: Bus, call: Call): re
   }
 }
 
+function sendQuietly(
+  frame: Frame,
+  bus: Bus,
+  call: Call,
+  send: Send,
+  onRead?: (rows: ReadRows['rows']) => void,
+): unknown {
+  const { options } = frame;
+  const read = (given: Call): ReadRows => {
+    const found = readRows(options, bus, given);
+    for (const row of found.rows) warnOfSharedId(frame, row);
+    for (const row of found.rows) warnOfMissingId(row);
+    onRead?.(found.rows);
+    return found;
+  };
+  const type = options.events.find(({ transport }) => transport === bus.transport)?.type ?? '';
+  return publishQuietly({ frame, bus, call, send, read, mode: modeOf(options, type) });
+}
+
 function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const { scope, options } = frame;
+  if (scope.quiet !== undefined) return sendQuietly(frame, bus, call, send);
   const mock = findMock(call.client, call.method);
   if (options.inbox !== undefined || options.isOff === true)
     return mock === null || usesDatabase(frame) ? postpone(frame, bus, call, send) : send(call.args);
@@ -182,6 +221,9 @@ interface ReadRows extends Omit<CapturedCall, 'messages'> {
   readonly rows: readonly (OutboxRow & { readonly delivery: string })[];
   readonly mode: SendMode;
 }
+
+// A library's copy of this file gets every exported interface.
+export type { ReadRows };
 
 type SendOptions = Pick<ScopeOptions, 'events' | 'send'>;
 
@@ -226,7 +268,7 @@ function sendNow(frame: Frame, call: Call, send: Send): unknown {
   const result = send(call.args);
   if (!usesDatabase(frame) || !types.isPromise(result)) return result;
   return Promise.resolve(result).catch(async (error: unknown) => {
-    await commitSoFar();
+    if (frames.getStore()?.scope.isOpen === true) await commitScope(frame.scope);
     throw error;
   });
 }
@@ -234,21 +276,13 @@ function sendNow(frame: Frame, call: Call, send: Send): unknown {
 /** Sends a message whose destination cannot be read, as the code did without an outbox. With a database, that is reported. */
 function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const name = nameOf(frame.scope);
-  const report = (): void => {
-    reportUnstored(name, usesDatabase(frame) ? 'unknown-client' : 'no-write', 1);
-    if (!usesDatabase(frame) || unknownClients.has(name)) return;
-    unknownClients.add(name);
-    console.warn(
-      `outbox: '${name}' is sent without an outbox row, because its '${bus.transport}' client does not show where the message goes. Unless it is a mock, pass the library's own client to 'capture'.`,
-    );
-  };
+  const report = (): void =>
+    usesDatabase(frame) ? reportUnknownClient(name, bus.transport) : reportUnstored(name, 'no-write', 1);
   frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
   if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
   // It may be a wrapper of a real client, whose subscriber has to find the write committed.
-  return track(frame.scope, commitSoFar()).then(() => send(call.args));
+  return track(frame.scope, commitScope(frame.scope)).then(() => send(call.args));
 }
-
-const unknownClients = new Set<string>();
 
 /** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
 function withOwnCallback(args: readonly unknown[]): readonly unknown[] {

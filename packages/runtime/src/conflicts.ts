@@ -10,18 +10,19 @@ const maxDepth = 6;
 
 /** Whether the database has refused a transaction because of another one, so that a second attempt can succeed. */
 export function isConflict(error: unknown): boolean {
-  return hasConflictCode(error, 0);
+  return hasCode(error, conflictCodes, mongodbWriteConflict);
 }
 
-function hasConflictCode(error: unknown, depth: number): boolean {
+/** Whether an error, or the driver's error inside it, has one of these codes, or MongoDB's `numericCode`. */
+export function hasCode(error: unknown, codes: RegExp, numericCode = NaN, depth = 0): boolean {
   if (typeof error !== 'object' || error === null || depth > maxDepth) return false;
   // Prisma's engine has some codes only in its message.
   const isUnmapped = propertyOf(error, 'name') === 'PrismaClientUnknownRequestError';
   const quoted = isUnmapped ? /Error \{ code: "?(\w+)/.exec(String(propertyOf(error, 'message')))?.[1] : undefined;
   return (
-    propertyOf(error, 'code') === mongodbWriteConflict ||
-    [quoted, ...codeFields.map((name) => propertyOf(error, name))].some((code) => conflictCodes.test(String(code))) ||
-    causeFields.some((name) => hasConflictCode(propertyOf(error, name), depth + 1))
+    propertyOf(error, 'code') === numericCode ||
+    [quoted, ...codeFields.map((name) => propertyOf(error, name))].some((code) => codes.test(String(code))) ||
+    causeFields.some((name) => hasCode(propertyOf(error, name), codes, numericCode, depth + 1))
   );
 }
 

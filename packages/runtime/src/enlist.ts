@@ -16,7 +16,7 @@ export { inOwnTurn };
 export function enlist<T>(target: T): T {
   const frame = openFrame();
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
-  if (joins.isActive && !frame.scope.transaction.hasBegun) return target;
+  if (frame.scope.quiet !== undefined || (joins.isActive && !frame.scope.transaction.hasBegun)) return target;
   const root = Object(target) as object;
   return driver.isRoot(root) ? (record(frame, { target: root, steps: [] }) as T) : target;
 }

@@ -1,11 +1,10 @@
 import { driver, limitsOf } from './driver.prisma.js';
 import { activate } from './pool/activate.js';
+import { notePool } from './pool/alone.js';
 import { currentScope } from './pool/joined-scope.js';
-import type { JoinedScope } from './pool/joined-scope.js';
-import type { Lease } from './pool/lease.js';
 import { OuterTransaction } from './pool/outer-transaction.js';
 import { ignore, joined } from './pool/pool.js';
-import type { Connection, Pool, Statement } from './pool/pool.js';
+import type { Connection, Loan, Pool, PoolScope, Statement } from './pool/pool.js';
 import { internalsOf, statementOf } from './pool/prisma-client.js';
 import type { Descriptor, Internals, Request, StartOptions } from './pool/prisma-client.js';
 import { joinReplicas } from './pool/prisma-replicas.js';
@@ -31,6 +30,7 @@ export function joinPool<Client>(client: Client): Client {
   internals._requestHandler.request = (request) => pool.request(request);
   internals._engine.transaction = (action, headers, given) =>
     action === 'start' ? pool.start(headers, given) : pool.end(action, headers, given as Descriptor);
+  notePool(pool, 'joined');
   activate();
   return client;
 }
@@ -54,7 +54,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   /** The descriptors of the generated code's own statements. */
   private readonly own = new WeakSet<Descriptor>();
   /** By the id of a transaction: those that were opened in a scope, and real ones that a scope has met. */
-  private readonly leases = new Map<unknown, Lease<PrismaConnection>>();
+  private readonly leases = new Map<unknown, Loan<PrismaConnection>>();
   private readonly outers = new Map<unknown, OuterTransaction>();
   private readonly depths = new Map<unknown, number>();
   private readonly batches = new Map<unknown, Queued[]>();
@@ -119,6 +119,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   request(request: Request): Promise<unknown> {
+    notePool(this, 'used');
     if (currentTrace() === undefined || this.own.has(request.transaction as Descriptor)) return this.route(request);
     const named = request.modelName === undefined ? {} : { text: `${request.modelName}.${request.action}` };
     return traceStatement({ ...statementOf(request, this.dialect), ...named }, () => this.route(request));
@@ -137,7 +138,7 @@ class PrismaPool implements Pool<PrismaConnection> {
     return scope.meet(statementOf(request, this.dialect), this, outer).then(() => this.send(request));
   }
 
-  private runIn(lease: Lease<PrismaConnection>, request: Request): Promise<unknown> {
+  private runIn(lease: Loan<PrismaConnection>, request: Request): Promise<unknown> {
     return lease.run(statementOf(request, this.dialect), (connection) => connection.request(request));
   }
 
@@ -153,13 +154,18 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   /** Returns the lease of a transaction that the work opens, or null if that has to be a real one. */
-  private async open(scope: JoinedScope, options: StartOptions): Promise<Lease<PrismaConnection> | null> {
+  private async open(scope: PoolScope, options: StartOptions): Promise<Loan<PrismaConnection> | null> {
     const { isolationLevel } = options;
-    if (isolationLevel !== undefined && (isolationLevel !== 'ReadCommitted' || this.dialect === 'mysql'))
+    if (
+      !scope.isQuiet &&
+      isolationLevel !== undefined &&
+      (isolationLevel !== 'ReadCommitted' || this.dialect === 'mysql')
+    )
       return scope.stepAside('isolation').then((): null => null);
     const lease = scope.borrow(this)?.lease ?? null;
+    const modes = scope.isQuiet ? (isolationLevel?.replace(/\B(?=[A-Z])/g, ' ').toLowerCase() ?? '') : '';
     await lease
-      ?.run({ kind: 'begin' }, (connection) => connection.start(options))
+      ?.run({ kind: 'begin', modes }, (connection) => connection.start(options))
       .catch((error: unknown) => {
         lease.release(true);
         throw error;
@@ -167,7 +173,7 @@ class PrismaPool implements Pool<PrismaConnection> {
     return lease;
   }
 
-  private async close(lease: Lease<PrismaConnection>, kind: 'commit' | 'rollBack'): Promise<void> {
+  private async close(lease: Loan<PrismaConnection>, kind: 'commit' | 'rollBack'): Promise<void> {
     await lease.run({ kind }, (connection) => connection[kind]()).finally(() => lease.release(false));
   }
 
@@ -215,7 +221,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   /** The requests of `$transaction([…])` arrive in one tick, in any order. */
-  private queue(scope: JoinedScope, request: Request, batch: Descriptor): Promise<unknown> {
+  private queue(scope: PoolScope, request: Request, batch: Descriptor): Promise<unknown> {
     const queued = this.batches.get(batch.id) ?? [];
     this.batches.set(batch.id, queued);
     if (queued.length === 0)
@@ -236,7 +242,7 @@ class PrismaPool implements Pool<PrismaConnection> {
 
   /** Prisma sends the requests of a real batch together only if they start in one tick. */
   private async runBatch(
-    scope: JoinedScope,
+    scope: PoolScope,
     { isolationLevel }: Descriptor,
     requests: readonly Request[],
   ): Promise<unknown[]> {

@@ -7,7 +7,7 @@ import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
 import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
 import { currentTrace, inTrace } from './scope-trace.js';
 import type { Trace } from './scope-trace.js';
-import { afterCommit, openFrame, outside } from './scope.js';
+import { afterCommit, commitSoFar, openFrame, outside } from './scope.js';
 
 interface Manager {
   getConnection(options?: { readonly type?: string; readonly useMaster?: boolean }): Promise<Raw>;
@@ -96,6 +96,9 @@ function deferHooks(prototype: Transaction): void {
   const register = propertyOf(prototype, 'afterCommit') as Transaction['afterCommit'];
   prototype.afterCommit = function (this: Transaction, hook) {
     if (typeof hook !== 'function' || !isStandIn(propertyOf(this, 'connection'))) return register.call(this, hook);
-    return register.call(this, (transaction) => afterCommit(() => hook.call(this, transaction)));
+    return register.call(this, (transaction) => {
+      const run = (): unknown => hook.call(this, transaction);
+      return openFrame()?.scope.quiet === undefined ? afterCommit(run) : commitSoFar().then(run);
+    });
   };
 }

@@ -19,5 +19,11 @@ export async function replaceNote(
   );
 }
 
+/** Deletes the rows of messages that must not be delivered. */
+export async function deleteRows(transaction: Transaction, ids: readonly string[]): Promise<void> {
+  const collection = collectionOf<{ readonly _id: string }>(transaction, settings.outbox);
+  await collection.deleteMany({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
+}
+
 /** Whether a note gets a transaction of its own. */
 export const needsTransaction: boolean = true;

@@ -26,5 +26,11 @@ export async function replaceNote(
     );
 }
 
+/** Deletes the rows of messages that must not be delivered. */
+export async function deleteRows(transaction: Handle, ids: readonly string[]): Promise<void> {
+  // For a list of ids, MySQL may scan a small table and wait for each row that another producer holds.
+  for (const id of ids) await run(transaction, `DELETE FROM ${names.outbox} WHERE id = ${listOf([id])}`, [id]);
+}
+
 /** Whether a note gets a transaction of its own. */
 export const needsTransaction: boolean = true;

@@ -17,5 +17,11 @@ export async function replaceNote(
   await run(transaction, replace(), [JSON.stringify(ids), from, to]);
 }
 
+/** Deletes the rows of messages that must not be delivered. */
+export async function deleteRows(transaction: Handle, ids: readonly string[]): Promise<void> {
+  const remove = `DELETE FROM ${names.outbox} WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::uuid))`;
+  await run(transaction, remove, [JSON.stringify(ids)]);
+}
+
 /** Whether a note gets a transaction of its own. */
 export const needsTransaction: boolean = true;

@@ -1,10 +1,12 @@
-import { AsyncLocalStorage } from 'async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
 import { isConflict, repeat } from './conflicts.js';
 import { checkRows, dropsSend } from './crash-pass.js';
 import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
 import { processWide } from './process-wide.js';
 import { insertRows } from './rows.js';
+import { isQuiet, keepOpen, runLevel } from './scope-quiet.js';
+import type { Quiet, QuietLevels } from './scope-quiet.js';
 import { reportUnstored } from './scope-reports.js';
 import { isSwitchedOff } from './scope-switch.js';
 import { currentTrace, inTrace, isTraceOn, Trace, tracing } from './scope-trace.js';
@@ -30,13 +32,15 @@ export interface ScopeOptions {
   readonly defer?: true | readonly string[];
   /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */
   readonly withdraw?: boolean;
+  /** In a quiet scope: the work runs in a transaction that is open around it, and its sends follow that commit. */
+  readonly inTransaction?: boolean;
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;
   /** For MySQL, where reads would otherwise see the database as the first one did. A scope inside another has that one's level. */
   readonly isolation?: 'read-committed';
   /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
   readonly retry?: boolean;
-  /** With a joined pool: how long the work may send no statement before the scope commits early. The default is 5 s. */
+  /** With a joined pool: how long the work may send no statement before the scope commits early. The default is 5 s, or about 10 ms if it is quiet. */
   readonly idleMs?: number;
   /** With a joined pool: if the work throws, what it has written and published so far commits before the error is thrown on. */
   readonly keep?: boolean;
@@ -115,6 +119,8 @@ export interface Scope {
   /** The transaction of `enlist`ed queries. It also counts the writes of a joined pool. */
   readonly transaction: ScopeTransaction;
   joined: Joined | null;
+  /** Set if the outermost level is quiet. Such a scope uses neither `transaction` nor `joined`. */
+  quiet?: QuietLevels;
   readonly deliveries: RecordedDelivery[];
   /** The longest that one of its levels asks for. */
   idleMs?: number;
@@ -152,10 +158,17 @@ export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
 export const switchedOff = processWide('switchedOff', new AsyncLocalStorage<Pick<Scope, 'options' | 'eventIds'>>());
 
 /** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
-export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = processWide(
-  'joins',
-  { isActive: false },
-);
+export const joins: {
+  isActive: boolean;
+  afterStore?(): void;
+  afterError?(scope: Scope): Promise<void>;
+  createQuiet?(scope: Scope): Quiet;
+} = processWide('joins', { isActive: false });
+
+/** Returns the transaction of a quiet scope, or null if no pool is joined. */
+export function quietOf(scope: Scope): Quiet | null {
+  return isQuiet(scope) ? (scope.quiet.transaction ??= joins.createQuiet?.(scope) ?? null) : null;
+}
 
 /** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
 export const runtime: Record<string, unknown> = processWide('runtime', {
@@ -163,15 +176,21 @@ export const runtime: Record<string, unknown> = processWide('runtime', {
   afterCommit,
   eventIds: currentEventIds,
   sending() {
-    const frame = openFrame();
-    const isQuiet = (frame ?? switchedOff.getStore())?.options.quiet === true;
+    const frame = sendingFrame();
+    const isQuietLevel = (frame ?? switchedOff.getStore())?.options.quiet === true;
     const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
-    return { isQuiet, isAnswered: isQuiet && isInPlace };
+    return { isQuiet: isQuietLevel, isAnswered: isQuietLevel && isInPlace };
   },
 });
 
+/** A quiet scope also stores the messages of work that outlives it. */
+function sendingFrame(): Frame | null {
+  const frame = frames.getStore();
+  return frame?.scope.quiet !== undefined && switchedOff.getStore() === undefined ? frame : openFrame();
+}
+
 export function currentEventIds(): EventIds | undefined {
-  return (openFrame()?.scope ?? switchedOff.getStore())?.eventIds;
+  return (sendingFrame()?.scope ?? switchedOff.getStore())?.eventIds;
 }
 
 /** One for the process, so that with several services in it a library finds the one whose scope is running. */
@@ -207,6 +226,8 @@ export function openFrame(): Frame | null {
 /**
  * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
  * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
+ *
+ * With `quiet`, nothing is rolled back: each message is stored, committed with the writes before it, and sent in its place.
  */
 export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   if (options.inbox !== undefined) return open(options, work);
@@ -220,6 +241,8 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
 
 function open<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
+  if (outer === null ? options.quiet === true && options.isOff !== true : isQuiet(outer.scope))
+    return openQuiet(outer, options, work);
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
   if (options.isOff === true)
     return switchedOff.run({ options, eventIds: createEventIds() }, () => runtimes.run(runtime, () => outside(work)));
@@ -227,6 +250,20 @@ function open<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const attempt = (): Promise<T> =>
     runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
   return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
+}
+
+function openQuiet<T>(parent: Frame | null, options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+  if (options.quiet !== true || options.isOff === true) return leaveQuiet(() => open(options, work));
+  const scope = parent?.scope ?? createScope(options, new ScopeTransaction());
+  scope.quiet ??= { running: [], hasReturned: false, transaction: null };
+  const frame: Frame = { scope, options, parent, queue: { last: Promise.resolve() } };
+  return runLevel(frame, () => runIn(frame, work));
+}
+
+/** Commits the caller's quiet scope, and runs work outside it. That can then roll back without taking earlier writes along. */
+export async function leaveQuiet<T>(work: () => Promise<T>): Promise<T> {
+  await commitSoFar();
+  return frames.run(undefined as unknown as Frame, work);
 }
 
 /** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
@@ -316,7 +353,7 @@ async function keepWork(scope: Scope, cause: unknown): Promise<void> {
     );
 }
 
-async function commitScope(scope: Scope): Promise<void> {
+export async function commitScope(scope: Scope): Promise<void> {
   scope.isUnrepeatable = true;
   if (scope.joined !== null) await scope.joined.commitSoFar();
   else if (!scope.transaction.hasBegun) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
@@ -324,11 +361,14 @@ async function commitScope(scope: Scope): Promise<void> {
 
 /**
  * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
- * a call in between, such as a payment, holds no locks. Outside a scope it does nothing.
+ * a call in between, such as a payment, holds no locks. It does nothing outside a scope, and in a quiet one that has joined
+ * an inbox or a scope that is not quiet.
  */
 export async function commitSoFar(): Promise<void> {
   const frame = openFrame();
-  if (frame !== null) await commitScope(frame.scope);
+  if (frame === null) return;
+  if (isQuiet(frame.scope)) await frame.scope.quiet.transaction?.commitSoFar();
+  else if (frame.options.quiet !== true) await commitScope(frame.scope);
 }
 
 export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
@@ -344,7 +384,7 @@ interface NoteSent {
 }
 
 /** Notes in the trace that rows have committed. Returns the sends that a crash pass drops. */
-async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
+export async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
   for (const row of deferred.flatMap(({ rows }) => rows)) tracing.messages.get(row)?.update({ isStored: true });
   const dropped = deferred.filter(({ rows }) => rows.some(dropsSend));
   for (const { rows, frame } of dropped) await outside(() => checkRows(rows, frame.options.events, runAlone));
@@ -390,7 +430,7 @@ export function fail(scope: Scope, error: unknown): unknown {
 }
 
 /** A row whose send will be noted says so from the start: after a crash, the cut-over then knows that it was not sent. */
-function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {
+export function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {
   return reportsSend === true && frame.options.stage === 'dual-publish'
     ? rows.map((row) => ({ ...row, note: notConfirmed }))
     : rows;
@@ -466,7 +506,7 @@ export function discard(frame: Frame): void {
 
 /**
  * Makes the scope wait for work that its caller does not await: a promise, or each call of a callback, such as that of
- * `forEach`. If that work fails, the scope rolls back.
+ * `forEach`. If that work fails, the scope rolls back. A quiet scope only stays open for it.
  */
 export function waitFor<T>(work: T): T {
   const scope = openFrame()?.scope;
@@ -476,6 +516,7 @@ export function waitFor<T>(work: T): T {
       return waitFor<unknown>(Reflect.apply(work, this, args));
     } as unknown as T;
   }
+  if (isQuiet(scope)) return keepOpen(scope, work);
   const watched = Promise.resolve(work).catch((error: unknown) => {
     scope.failure ??= { error };
   });
@@ -488,6 +529,12 @@ export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | u
   const frame = openFrame();
   const run = (): T => inTrace(undefined, call);
   if (frame === null) return run();
-  frame.scope.deferred.push({ rows: [], mode, frame, run });
+  const quiet = quietOf(frame.scope);
+  if (quiet !== null) {
+    const inContext = new AsyncResource('OutboxCall');
+    const runLater = (): T => inContext.runInAsyncScope(() => outside(call));
+    quiet.add({ rows: [], mode, frame, run: runLater, isDeferred: true, isCall: true });
+  } else if (isQuiet(frame.scope)) return run();
+  else frame.scope.deferred.push({ rows: [], mode, frame, run });
   return undefined;
 }

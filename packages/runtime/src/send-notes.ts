@@ -1,4 +1,6 @@
 import { AsyncResource } from 'async_hooks';
+import { performance } from 'perf_hooks';
+import { setTimeout } from 'timers';
 import { replaceNote } from './note-rows.js';
 import { processWide } from './process-wide.js';
 
@@ -10,12 +12,18 @@ const sent = 'legacy publish: sent';
 type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>) => PromiseLike<unknown>;
 
 const batchSize = 500;
+/** After this many writes of notes within a second, a busy service gathers them for some milliseconds. */
+const busy = { writes: 20, gatherMs: 25 };
 const warningPauseMs = 60_000;
 
 /** The ids that wait, for each database whose notes are being written. */
 const queues = new Map<object, string[]>();
 const writers = processWide('noteWriters', new Set<Promise<void>>());
 let warnedAt = -Infinity;
+/** When the last writes began, oldest first. */
+const writtenAt: number[] = [];
+/** What ends each pause of a writer. */
+const pauses = processWide('notePauses', new Set<() => void>());
 
 /** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
 const noRequest = new AsyncResource('OutboxNotes');
@@ -24,24 +32,28 @@ const noRequest = new AsyncResource('OutboxNotes');
  * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
  * database. A note that is lost has the relay deliver that event a second time.
  */
-export function noteSent(database: object, ids: readonly string[], transact: Transact): void {
+export function noteSent(database: object, ids: readonly string[], transact: Transact, mayGather = false): void {
   const queue = queues.get(database) ?? [];
   for (const id of ids) queue.push(id);
   if (queues.has(database) || queue.length === 0) return;
   queues.set(database, queue);
   const writer: Promise<void> = noRequest
-    .runInAsyncScope(() => write(database, queue, transact))
+    .runInAsyncScope(() => write(database, queue, transact, mayGather))
     .then((): void => void writers.delete(writer));
   writers.add(writer);
 }
 
 /** Resolves when the notes so far are written. A script awaits it before it closes the database. */
 export async function flushSendNotes(): Promise<void> {
-  while (writers.size > 0) await Promise.all(Array.from(writers));
+  while (writers.size > 0) {
+    pauses.forEach((resume) => resume());
+    await Promise.all(Array.from(writers));
+  }
 }
 
-async function write(database: object, queue: string[], transact: Transact): Promise<void> {
+async function write(database: object, queue: string[], transact: Transact, mayGather: boolean): Promise<void> {
   while (queue.length > 0) {
+    if (mayGather && isBusy() && queue.length < batchSize) await pause();
     const ids = queue.splice(0, batchSize);
     try {
       await transact((transaction) => replaceNote(transaction, ids, notConfirmed, sent));
@@ -50,6 +62,23 @@ async function write(database: object, queue: string[], transact: Transact): Pro
     }
   }
   queues.delete(database);
+}
+
+/** Counts a write. A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
+function isBusy(): boolean {
+  const now = performance.now();
+  return writtenAt.push(now) > busy.writes && now - (writtenAt.shift() ?? 0) < 1_000;
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => {
+    const resume = (): void => {
+      pauses.delete(resume);
+      resolve();
+    };
+    pauses.add(resume);
+    setTimeout(resume, busy.gatherMs);
+  });
 }
 
 function warn(error: unknown): void {

@@ -7,7 +7,7 @@ import type { MessageIds } from './message-id.js';
 import * as rows from './rows.js';
 import { ScopeTransaction } from './scope-transaction.js';
 import { inOwnTurn } from './scope-turns.js';
-import { afterCommit, frames, openFrame, runScope, runtime, withOutbox } from './scope.js';
+import { afterCommit, frames, leaveQuiet, openFrame, runScope, runtime, withOutbox } from './scope.js';
 import type { RecordedDelivery, ScopeOptions } from './scope.js';
 
 export interface InboxOptions {
@@ -43,6 +43,7 @@ export interface InboxOptions {
  * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
+  if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
   const scope: ScopeOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
   const ids = identify(options.message);
   if (ids === null) return withOutbox(scope, work);

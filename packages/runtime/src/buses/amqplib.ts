@@ -19,6 +19,7 @@ import type { Fields } from './snapshot.js';
 /** `publish` and `sendToQueue` of a channel of amqplib. */
 export const amqpBus: Bus = {
   transport: 'amqp',
+  isSynchronous: true,
   read(call, newId) {
     assertMethod('amqpBus', call, ['publish', 'sendToQueue']);
     const { address, body, options } = splitArguments(call);

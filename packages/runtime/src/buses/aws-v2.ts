@@ -15,6 +15,8 @@ function withRequests(bus: Bus): Bus {
       return { ...read, result };
     },
     settle: (request) => (request as Request).promise(),
+    // A call that cannot be read has a promise as its stand-in.
+    forward: (call): Request => ({ promise: () => call.toPromise((sent) => (sent as Partial<Request>).promise?.()) }),
   };
 }
 

@@ -8,6 +8,7 @@ import { snapshot } from './snapshot.js';
 /** `publish` of a NATS connection. The server keeps nothing for a subscriber that is absent. */
 export const natsBus: Bus = {
   transport: 'nats',
+  isSynchronous: true,
   read(call, newId) {
     assertMethod('natsBus', call, ['publish']);
     return { ...readPublish(call, newId(), false), result: undefined };

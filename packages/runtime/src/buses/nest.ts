@@ -1,5 +1,5 @@
 import * as microservices from '@nestjs/microservices';
-import { isObservable, of } from 'rxjs';
+import { from, isObservable, Observable, of } from 'rxjs';
 import type { Bus } from '../capture.js';
 import { storeValue, valueWithId } from './body.js';
 import { idForBody, ownId, sending } from './event-id.js';
@@ -36,6 +36,18 @@ export const nestBus: Bus = {
     new Promise((resolve, reject) => {
       if (isObservable(result)) result.subscribe({ error: reject, complete: () => resolve(undefined) });
       else resolve(result);
+    }),
+  forward: (call) =>
+    new Observable<unknown>((subscriber) => {
+      const observer = {
+        next: (value: unknown) => subscriber.next(value),
+        complete: () => subscriber.complete(),
+        error: (error: unknown): void => void call.withdraw().then(() => subscriber.error(error)),
+      };
+      call.listen(
+        (result) => subscriber.add((isObservable(result) ? result : from(Promise.resolve(result))).subscribe(observer)),
+        (error) => subscriber.error(error),
+      );
     }),
 };
 

@@ -19,6 +19,7 @@ import type { Fields } from './snapshot.js';
 /** `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
 export const rdkafkaBus: Bus = {
   transport: 'kafka',
+  isSynchronous: true,
   read(call, newId) {
     assertMethod('rdkafkaBus', call, ['produce']);
     const [topic, partition, givenValue, givenKey, timestamp] = call.args;

@@ -6,6 +6,7 @@ import { driver } from '../driver.js';
 import { fail, joins, openFrame, runtime } from '../scope.js';
 import type { RecordedDelivery, Scope } from '../scope.js';
 import { limits } from './pool.js';
+import { QuietScope } from './quiet-scope.js';
 
 type Write = (transaction: Transaction) => Promise<void>;
 
@@ -23,6 +24,7 @@ interface Delivery {
 export function activate(transact: Transact = throughOrm): void {
   joins.isActive = true;
   joins.afterError = waitForBranches;
+  joins.createQuiet = (scope) => new QuietScope(scope);
   // A shared library may enlist its queries for another service.
   runtime['enlist'] ??= (target: unknown) => target;
   runtime['recordInScope'] = async (

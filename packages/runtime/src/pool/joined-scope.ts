@@ -4,31 +4,34 @@ import type { Handle } from '../run.js';
 import { reportEarlyCommit } from '../scope-reports.js';
 import type { EarlyReason } from '../scope-reports.js';
 import { traceEarlyCommit } from '../scope-trace.js';
-import { fail, nameOf, openFrame, outside, sendAll, storeAll } from '../scope.js';
+import { fail, nameOf, openFrame, outside, quietOf, sendAll, storeAll } from '../scope.js';
 import type { Deferred, Joined, RecordedDelivery, Scope } from '../scope.js';
-import { noteSent } from '../send-notes.js';
+import { notesIn } from './alone.js';
 import { Lease } from './lease.js';
 import type { Lender } from './lease.js';
 import type { OuterTransaction } from './outer-transaction.js';
 import { ignore, limits } from './pool.js';
-import type { Connection, Pool, Statement } from './pool.js';
+import type { Connection, Pool, PoolScope, Statement } from './pool.js';
 import { SharedConnection } from './shared-connection.js';
 import { Turns } from './turns.js';
 
 /** Returns the caller's scope, or null if there is none that a joined pool serves. */
-export function currentScope(): JoinedScope | null {
+export function currentScope(): PoolScope | null {
   const scope = openFrame()?.scope;
   if (scope === undefined || scope.transaction.hasBegun) return null;
+  if (scope.quiet !== undefined) return quietOf(scope) as unknown as PoolScope | null;
   return (scope.joined ??= new JoinedScope(scope)) as JoinedScope;
 }
 
 /** Whether the caller's scope has written, so that a read from a replica would miss that. */
 export function isWriting(): boolean {
-  return openFrame()?.scope.joined?.hasBegun === true;
+  const scope = openFrame()?.scope;
+  return (scope?.quiet === undefined ? scope?.joined : currentScope())?.hasBegun === true;
 }
 
 /** The transaction of a scope whose queries join at the pool. */
-export class JoinedScope implements Joined, Lender {
+export class JoinedScope implements Joined, Lender, PoolScope {
+  readonly isQuiet = false;
   readonly turns = new Turns(() => this.onFree());
   isAlone = true;
   private shared: SharedConnection<Connection> | null = null;
@@ -307,27 +310,6 @@ async function forget(handle: Handle, deliveries: readonly RecordedDelivery[]): 
   for (const delivery of deliveries.filter(({ isHeld }) => isHeld)) {
     await forgetDelivery(handle, delivery.id, delivery.consumer);
     delivery.isHeld = false;
-  }
-}
-
-function notesIn(pool: Pool): (ids: readonly string[]) => void {
-  const alone = (work: (handle: Handle) => Promise<void>): Promise<void> => runAlone(pool, work);
-  return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone), { runAlone: alone });
-}
-
-/** Only on MySQL does a note take two statements. */
-async function runAlone(pool: Pool, work: (handle: Handle) => Promise<void>): Promise<void> {
-  const connection = await pool.acquire();
-  const needsTransaction = pool.dialect === 'mysql';
-  let isBroken = true;
-  try {
-    if (needsTransaction) await connection.begin(true);
-    await work(connection.handle);
-    if (needsTransaction) await connection.commit();
-    isBroken = false;
-  } finally {
-    if (isBroken && needsTransaction) await connection.rollBack().catch(ignore);
-    connection.release(isBroken);
   }
 }
 

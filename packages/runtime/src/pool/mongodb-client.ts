@@ -6,10 +6,9 @@ import { currentTrace, inTrace, noteStatement } from '../scope-trace.js';
 import { maskIds } from '../scope-trace-text.js';
 import { activate } from './activate.js';
 import { currentScope } from './joined-scope.js';
-import type { JoinedScope } from './joined-scope.js';
 import { OuterTransaction } from './outer-transaction.js';
 import { ignore, joined, requireMember } from './pool.js';
-import type { Connection, Pool, Statement } from './pool.js';
+import type { Connection, Pool, PoolScope, Statement } from './pool.js';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -63,7 +62,7 @@ const inTransaction: object = { readConcern: undefined, writeConcern: undefined 
 const { tests, pools, sessions, outers } = processWide('mongodb', {
   tests: [] as ((client: unknown) => boolean)[],
   pools: new WeakMap<object, Pool<SessionConnection>>(),
-  sessions: new WeakMap<JoinedScope, Transaction>(),
+  sessions: new WeakMap<PoolScope, Transaction>(),
   outers: new WeakMap<object, OuterTransaction>(),
 });
 
@@ -211,7 +210,7 @@ function connect(client: Client): SessionConnection {
 }
 
 interface Call {
-  readonly scope: JoinedScope;
+  readonly scope: PoolScope;
   readonly pool: Pool<SessionConnection>;
   readonly name: string;
   readonly args: readonly unknown[];

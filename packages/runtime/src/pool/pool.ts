@@ -2,6 +2,7 @@ import { propertyOf } from '../driver-types.js';
 import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import type { EarlyReason } from '../scope-reports.js';
+import type { OuterTransaction } from './outer-transaction.js';
 
 /** A joined pool or client, as a scope needs it. */
 export interface Pool<Real extends Connection = Connection> {
@@ -31,6 +32,36 @@ export interface Sql {
   /** Runs statements without parameters, such as SAVEPOINT. Resolves to false if the client cannot send them. */
   control(statements: readonly string[]): Promise<boolean>;
   select<Row>(statement: string, values: readonly unknown[]): Promise<readonly Row[]>;
+}
+
+/** A scope, as a joined pool sees it. */
+export interface PoolScope {
+  readonly isQuiet: boolean;
+  /** Whether it has writes that other connections cannot see. */
+  readonly hasBegun: boolean;
+  isBegunOn(pool: Pool): boolean;
+  /** Returns null if the caller has to get a real connection. */
+  borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null;
+  /** Prepares for a statement on a real connection, which may have a transaction of its own. */
+  meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void>;
+  /** Prepares for a call that no lease stands behind and that cannot be part of the transaction. */
+  stepAside(reason: EarlyReason): Promise<void>;
+  /** Called after a savepoint of an outer transaction. */
+  markMessages(outer: OuterTransaction): void;
+}
+
+export interface Borrowed<Real> {
+  readonly lease: Loan<Real>;
+  readonly shared: { connect(): Promise<Real> };
+}
+
+/** What a borrower has in place of a connection. */
+export interface Loan<Real> {
+  /** Null if it has got a connection of its own, which knows. */
+  readonly isInTransaction: boolean | null;
+  /** Runs a statement after the borrower's earlier ones. */
+  run<T>(statement: Statement, send: Send<Real, T>): Promise<T | Answer>;
+  release(isBroken: boolean): void;
 }
 
 /** What a statement of the application means for a transaction. */
@@ -63,6 +94,12 @@ export interface Statement {
   readonly isOfListener?: boolean;
   /** True for a SELECT that only calls a function of the application. */
   readonly isBareCall?: boolean;
+  /** True for a SELECT that counts as a write only because it calls a function. */
+  readonly isCall?: boolean;
+  /** True if those are all functions of the database that only read. A quiet scope takes it for a read. */
+  readonly callsBuiltIns?: boolean;
+  /** True if it returns or compares PostgreSQL's `now()`, which is the start of the transaction. */
+  readonly readsClock?: boolean;
 }
 
 /** Sends a statement of the application. */
@@ -87,8 +124,13 @@ export function isAnswer(result: unknown): result is Answer {
 /** The pools, clients and prototypes that any copy of the run time has joined. */
 export const joined = processWide('joined', new WeakSet<object>());
 
-/** In milliseconds. */
+/** Times are in milliseconds. */
 export const limits = {
+  /** A quiet scope commits when this many timers of 1 ms have passed without a statement. */
+  idleTicks: 10,
+  /** The most writes and other statements in one transaction of a quiet scope. */
+  writes: 8,
+  statements: 100,
   /** Without a statement for this long, a scope commits early. Its option `idleMs` replaces it. */
   idleMs: 5_000,
   /** A statement waits for another transaction of its scope until that has paused for this long. */

@@ -81,8 +81,10 @@ export class SharedConnection<Real extends Connection> {
     this.take(new BorrowerSettings())?.then((connection) => connection.release(isBroken), ignore);
   }
 
-  async begin(): Promise<void> {
-    await (await this.connect()).begin(this.isReadCommitted).catch((error: unknown) => {
+  /** `start` replaces the scope's own BEGIN. */
+  async begin(start?: () => Promise<unknown>): Promise<void> {
+    const connection = await this.connect();
+    await (start?.() ?? connection.begin(this.isReadCommitted)).catch((error: unknown) => {
       this.isBroken = true;
       throw error;
     });

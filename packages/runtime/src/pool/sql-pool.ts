@@ -2,10 +2,10 @@ import type { Runner } from '../run.js';
 import { currentTrace, inTrace, traceStatement } from '../scope-trace.js';
 import { bindToScope, openFrame } from '../scope.js';
 import { activate } from './activate.js';
+import { notePool } from './alone.js';
 import { currentScope } from './joined-scope.js';
-import type { Lease } from './lease.js';
 import { OuterTransaction } from './outer-transaction.js';
-import type { Answer, Connection, Pool, Send, Statement } from './pool.js';
+import type { Answer, Connection, Loan, Pool, Send, Statement } from './pool.js';
 import { classify } from './statements.js';
 
 /** A driver's connection, with the statements of a scope. */
@@ -28,7 +28,7 @@ export interface Client<Raw extends object> {
   /** Has `watch` see the statements of a real connection. Returns the way past it. */
   watch(raw: Raw, watch: Watch<Raw>): Raw;
   /** Returns what a borrower gets. */
-  standIn(raw: Raw, route: Route<Raw>, lease: Lease<SqlConnection<Raw>>): Raw;
+  standIn(raw: Raw, route: Route<Raw>, lease: Loan<SqlConnection<Raw>>): Raw;
 }
 
 /** Where the real connections come from. */
@@ -69,6 +69,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.dialect = client.dialect;
     this.database = database ?? this;
     this.hasHiddenHooks = source.hasHiddenHooks === true;
+    notePool(this, 'joined');
     activate();
   }
 
@@ -102,6 +103,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
 
   /** Called with each real connection that leaves the pool. A scope may be given it later, in a transaction. */
   watch(raw: Raw): Raw {
+    notePool(this, 'used');
     const known = this.watches.get(raw);
     known?.watch.reset();
     if (known !== undefined) return raw;

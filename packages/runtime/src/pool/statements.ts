@@ -29,6 +29,12 @@ const harmless = new RegExp(
     '|now|extract|date(?:_trunc)?|unnest|(?:array|string|jsonb?|bool)_\\w+|(?:row_)?to_jsonb?|row_number|version|current_setting|set_config|(?:var)?char|numeric|decimal)$',
 );
 
+/** More functions that only read. */
+const builtIn =
+  /^(?:to_(?:char|date|timestamp|number|tsvector|tsquery)|date_(?:format|add|sub|part)|datediff|timestampdiff|(?:from_)?unix_?time(?:stamp)?|utc_timestamp|curdate|year|month|day|age|(?:group_)?concat(?:_ws)?|substr(?:ing)?|replace|left|right|floor|ceil(?:ing)?|convert|(?:un)?hex|bin_to_uuid|uuid_to_bin|last_insert_id|found_rows|row_count|currval|lastval|(?:dense_)?rank|lag|lead|st_\w+)$/;
+
+const clock = /\b(?:(?:now|transaction_timestamp) ?\(|current_time(?:stamp)?\b|localtime(?:stamp)?\b)/;
+
 /** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
 export function classify(text: string, values: unknown, dialect: Dialect): Statement {
   const statement = classifyAll(text, values, dialect);
@@ -61,7 +67,7 @@ function classifyAll(text: string, values: unknown, dialect: Dialect): Statement
     .split(';')
     .map((part) => part.replace(/\s+/g, ' ').trim())
     .filter((part) => part !== '');
-  const parts = statements.map((part) => classifyOne(part, dialect));
+  const parts = statements.map((part) => withClock(classifyOne(part, dialect), part, dialect));
   if (parts.length > 1 && parts.some(({ kind }) => !/^(?:read|write|apart)$/.test(kind))) return script;
   const statement =
     parts.find(({ kind }) => kind === 'apart') ?? parts.find(({ kind }) => kind === 'write') ?? parts[0];
@@ -72,6 +78,13 @@ function classifyAll(text: string, values: unknown, dialect: Dialect): Statement
   const code = text.replace(quoted.postgresql, (found) => (/^(?:'[\w.]+'|"[\w.]+")$/.test(found) ? found : ' '));
   const settings = findPostgresSettings(code, Array.isArray(values) ? values : []);
   return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, ...settings };
+}
+
+/** A write that only stores the time is not marked: a column's default does the same unseen. */
+function withClock(statement: Statement, sql: string, dialect: Dialect): Statement {
+  if (dialect !== 'postgresql' || !clock.test(sql)) return statement;
+  const compared = sql.startsWith('select') ? sql : (/\bwhere\b.*/.exec(sql)?.[0] ?? '');
+  return clock.test(compared) ? { ...statement, readsClock: true } : statement;
 }
 
 const script: Statement = { kind: 'apart', reason: 'statement', isScript: true };
@@ -117,11 +130,16 @@ function classifyQuery(sql: string): Statement {
   const lockingClause = /\bfor (?:no key update|update|key share|share)\b|\block in share mode\b/g;
   const plain = sql.replace(lockingClause, '');
   const calls = plain.match(/\w+(?= ?\()/g) ?? [];
-  const isWrite = /\b(?:insert|update|delete|merge|into)\b/.test(plain) || !calls.every((name) => harmless.test(name));
+  const unknown = calls.filter((name) => !harmless.test(name));
+  const hasWrite = /\b(?:insert|update|delete|merge|into)\b/.test(plain);
+  const isWrite = hasWrite || unknown.length > 0;
   const kind = isWrite ? 'write' : 'read';
+  const call = isWrite && !hasWrite ? { isCall: true, callsBuiltIns: unknown.every((name) => builtIn.test(name)) } : {};
   if (/\bpg_(?:try_)?advisory_xact_lock/.test(sql)) return { kind, locks: 'advisory lock', isLockingRead: true };
-  if (isWrite && bareCall.test(sql)) return { kind, isBareCall: true };
-  return plain === sql ? { kind } : { kind, isLockingRead: true, ...lockOf(/\bfrom (?:\w+ ?\. ?)?(\w+)/, sql) };
+  if (isWrite && bareCall.test(sql)) return { kind, ...call, isBareCall: true };
+  return plain === sql
+    ? { kind, ...call }
+    : { kind, ...call, isLockingRead: true, ...lockOf(/\bfrom (?:\w+ ?\. ?)?(\w+)/, sql) };
 }
 
 function lockOf(pattern: RegExp, sql: string): Pick<Statement, 'locks'> {

@@ -1,0 +1,162 @@
+// A publish in a quiet scope: it is stored, committed, and then made in its place.
+import { AsyncResource } from 'async_hooks';
+import type { Bus, Call, ReadRows, Send } from './capture.js';
+import { hasMethod } from './driver-types.js';
+import { reportsResult } from './legacy-send.js';
+import { findMock, lacksSettings } from './mocks.js';
+import { PendingCall } from './pending-call.js';
+import type { Quiet, QuietMessage } from './scope-quiet.js';
+import { reportStoreFailure, reportUnknownClient, reportUnstored } from './scope-reports.js';
+import { bindToScope, nameOf, outside, quietOf } from './scope.js';
+import type { Frame, SendMode } from './scope.js';
+
+export interface Publish {
+  readonly frame: Frame;
+  readonly bus: Bus;
+  readonly call: Call;
+  readonly send: Send;
+  /** For a call that cannot be read. */
+  readonly mode: SendMode;
+  /** Throws if the call cannot be stored. */
+  read(call: Call): ReadRows;
+}
+
+type Callback = (...answer: unknown[]) => void;
+
+/** What is known of a call before it is made. */
+interface Prepared extends ReadRows {
+  /** The arguments for a client that answers the code itself. */
+  readonly liveArgs: readonly unknown[];
+  readonly callback: Callback | null;
+  /** Gives the callback the stand-in for the broker's answer. */
+  answerCallback(): void;
+}
+
+/** Returns what the code gets from its publish. */
+export function publishQuietly(publish: Publish): unknown {
+  const { frame, bus, call, send } = publish;
+  const quiet = quietOf(frame.scope);
+  const mock = findMock(call.client, call.method);
+  const isDouble = mock !== null || lacksSettings(call.client, bus.clientFields);
+  if (quiet === null || !(isDouble ? quiet.usesDatabase : quiet.hasPool)) {
+    reportUnstored(nameOf(frame.scope), 'no-write', 1);
+    return send(call.args);
+  }
+  const prepared = prepare(publish, mock !== null);
+  const { rows, mode, args, liveArgs, result } = prepared;
+  const reportsSend = mock === null && call.notesSend === true && reportsResult(call.method, args);
+  const message = { rows, mode, frame, reportsSend, isDeferred: false, isAlwaysSent: mock !== null };
+  const isSynchronous = prepared.callback === null && bus.forward === undefined && !hasMethod(result, 'then');
+  // After the scope's end, nothing would wait for a synchronous send before it closes the client.
+  const isLate = isSynchronous && !frame.scope.isOpen && frame.options.stage === 'dual-publish';
+  if (mock === 'mock' || isLate) return sendFirst(quiet, message, (onSent) => send(liveArgs, onSent));
+  const inContext = new AsyncResource('OutboxSend');
+  const sendLater: Send = (given, onSent) => inContext.runInAsyncScope(() => outside(() => send(given, onSent)));
+  const isDeferred = frame.scope.isOpen && (defers(frame, rows[0]?.type) || quiet.isInTransaction(frame));
+  if (!isDeferred && !isSynchronous) return sendInPlace(quiet, message, prepared, { ...publish, send: sendLater });
+  const settle = (sent: unknown): unknown => (call.isBlock === true ? sent : (bus.settle?.(sent) ?? sent));
+  quiet.add({ ...message, isDeferred, run: (onSent) => settle(sendLater(args, onSent)) });
+  prepared.answerCallback();
+  return result;
+}
+
+function defers({ options: { defer } }: Frame, type: string | undefined): boolean {
+  return defer === true || (type !== undefined && defer?.includes(type) === true);
+}
+
+/** A call that cannot be stored has no rows, and is sent as it is written. So is that of a mock, which may have rows. */
+function prepare(publish: Publish, isMocked: boolean): Prepared {
+  const { bus, call, mode } = publish;
+  const last = call.args[call.args.length - 1];
+  const callback = typeof last === 'function' ? bindToScope(last as Callback) : null;
+  const withCallback = (args: readonly unknown[], given: Callback | null): readonly unknown[] =>
+    given === null ? args : [...(typeof args[args.length - 1] === 'function' ? args.slice(0, -1) : args), given];
+  let answer: unknown[] = [null];
+  const keepAnswer = callback && ((...given: unknown[]): void => void (answer = given));
+  const read = tryRead(publish, { ...call, args: withCallback(call.args, keepAnswer) }, isMocked);
+  const args = read === null || isMocked ? withCallback(call.args, callback && logFailure) : read.args;
+  const standIn = read === null ? bus.isSynchronous === true || Promise.resolve() : read.result;
+  return {
+    rows: read?.rows ?? [],
+    mode: read?.mode ?? mode,
+    args,
+    liveArgs: withCallback(args, callback),
+    result: call.isBlock === true && !hasMethod(standIn, 'then') ? Promise.resolve() : standIn,
+    callback,
+    answerCallback: () => (callback === null ? undefined : process.nextTick(() => callback(...answer))),
+  };
+}
+
+function tryRead(publish: Publish, call: Call, isMocked: boolean): ReadRows | null {
+  const { frame, bus } = publish;
+  if (!isMocked && lacksSettings(call.client, bus.clientFields)) {
+    reportUnknownClient(nameOf(frame.scope), bus.transport);
+    return null;
+  }
+  try {
+    return publish.read(call);
+  } catch (error) {
+    if (isMocked) reportUnstored(nameOf(frame.scope), 'unknown-client', 1);
+    else reportStoreFailure(nameOf(frame.scope), 1, error);
+    return null;
+  }
+}
+
+function logFailure(error: unknown): void {
+  if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+}
+
+type Unsent = Omit<QuietMessage, 'run'>;
+
+/** Makes the call after the commit, and passes the client's result, error and callback on. */
+function sendInPlace(quiet: Quiet, message: Unsent, prepared: Prepared, { bus, call, send }: Publish): unknown {
+  const { callback, liveArgs, result } = prepared;
+  const late = new PendingCall();
+  const resolve = (): void => {
+    late.resolve(result);
+    prepared.answerCallback();
+  };
+  const reject = (error: unknown): void => {
+    if (callback !== null) process.nextTick(callback, error);
+    if (callback === null && message.mode !== 'unawaited') return late.reject(error);
+    if (callback === null) logFailure(error);
+    late.resolve(result);
+  };
+  const onAnswer: Callback = (...answer) => {
+    if (answer[0] === null || answer[0] === undefined) callback?.(...answer);
+    else void late.withdraw().then(() => process.nextTick(() => callback?.(...answer)));
+  };
+  const run: QuietMessage['run'] = (onSent, withdraw) => {
+    if (withdraw !== undefined) late.withdraw = withdraw;
+    try {
+      late.resolve(send(callback === null ? liveArgs : [...liveArgs.slice(0, -1), onAnswer], onSent));
+    } catch (error) {
+      void late.withdraw().then(() => reject(error));
+    }
+  };
+  quiet.add({ ...message, run, caller: { resolve, reject } });
+  if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
+  if (!hasMethod(result, 'then')) return result;
+  const promise = late.toPromise((sent) => sent);
+  // The callback gets the error.
+  if (callback !== null) promise.catch((): undefined => undefined);
+  return promise;
+}
+
+/** Makes the call at once, and stores its rows afterwards. */
+function sendFirst(quiet: Quiet, message: Unsent, send: (onSent?: () => void) => unknown): unknown {
+  let confirm: (() => void) | undefined;
+  const confirmed = new Promise<void>((resolve) => (confirm = resolve));
+  const result = send(message.reportsSend === true ? confirm : undefined);
+  const late = new PendingCall();
+  const resolve = (): void => late.resolve(result);
+  const run: QuietMessage['run'] = (onSent, withdraw) => {
+    if (withdraw !== undefined) late.withdraw = withdraw;
+    void confirmed.then(onSent);
+    resolve();
+  };
+  quiet.add({ ...message, run, caller: { resolve, reject: resolve } });
+  if (!(result instanceof Promise)) return result;
+  result.catch((): undefined => undefined);
+  return late.toPromise((sent) => sent);
+}

@@ -1,0 +1,36 @@
+import type { LateCall } from './capture.js';
+
+type Listener = (value: unknown) => void;
+
+/** Holds the listeners of a call until it is made. */
+export class PendingCall implements LateCall {
+  withdraw: () => Promise<void> = () => Promise.resolve();
+  private outcome: ((onResult: Listener, onError: Listener) => void) | null = null;
+  private readonly listeners: [Listener, Listener][] = [];
+
+  listen(onResult: Listener, onError: Listener): void {
+    if (this.outcome === null) this.listeners.push([onResult, onError]);
+    else this.outcome(onResult, onError);
+  }
+
+  toPromise(settle: (result: unknown) => unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const wait = async (result: unknown): Promise<unknown> => await settle(result);
+      const fail = (error: unknown): Promise<void> => this.withdraw().then(() => reject(error));
+      this.listen((result): void => void wait(result).then(resolve, fail), reject);
+    });
+  }
+
+  resolve(result: unknown): void {
+    this.end((onResult) => onResult(result));
+  }
+
+  reject(error: unknown): void {
+    this.end((_, onError) => onError(error));
+  }
+
+  private end(outcome: (onResult: Listener, onError: Listener) => void): void {
+    this.outcome = outcome;
+    for (const [onResult, onError] of this.listeners.splice(0)) outcome(onResult, onError);
+  }
+}

@@ -1,0 +1,57 @@
+// Statements of the outbox that run on a connection of their own.
+import { clearTimeout, setTimeout } from 'timers';
+import { isTestRun } from '../mocks.js';
+import { processWide } from '../process-wide.js';
+import type { Handle } from '../run.js';
+import { noteSent } from '../send-notes.js';
+import { ignore, limits } from './pool.js';
+import type { Pool } from './pool.js';
+
+export type Work = (handle: Handle) => Promise<void>;
+
+const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', { joined: null, used: null });
+
+export function notePool(pool: Pool, state: 'joined' | 'used'): void {
+  known[state] = pool;
+}
+
+/** Returns the pool for a scope that has sent no statement. A unit test must not be the first to connect. */
+export function findProcessPool(): Pool | null {
+  return known.used ?? (isTestRun ? null : known.joined);
+}
+
+export function notesIn(pool: Pool, mayGather = false): (ids: readonly string[]) => void {
+  const alone = (work: Work): Promise<void> => runAlone(pool, work);
+  return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });
+}
+
+/** Only on MySQL does a note take two statements. */
+async function runAlone(pool: Pool, work: Work): Promise<void> {
+  const connection = await pool.acquire();
+  const needsTransaction = pool.dialect === 'mysql';
+  let isBroken = true;
+  try {
+    if (needsTransaction) await connection.begin(true);
+    await work(connection.handle);
+    if (needsTransaction) await connection.commit();
+    isBroken = false;
+  } finally {
+    if (isBroken && needsTransaction) await connection.rollBack().catch(ignore);
+    connection.release(isBroken);
+  }
+}
+
+/** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
+export async function runAloneInTime(pool: Pool, work: Work): Promise<void> {
+  let isLate = false;
+  isLate = !(await endsInTime(runAlone(pool, (handle) => (isLate ? Promise.resolve() : work(handle)))));
+  if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
+}
+
+/** Resolves to false if a promise is still pending after `patienceMs`. */
+export function endsInTime(promise: Promise<unknown>): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, limits.patienceMs, false);
+    void promise.then(() => resolve(true), reject).then(() => clearTimeout(timer));
+  });
+}

@@ -1,0 +1,371 @@
+import { setImmediate } from 'timers';
+import { deleteRows } from '../note-rows.js';
+import { insertRows } from '../rows.js';
+import type { Quiet, QuietMessage } from '../scope-quiet.js';
+import { reportQuietCommit, reportStoreFailure } from '../scope-reports.js';
+import type { EarlyReason } from '../scope-reports.js';
+import { traceEarlyCommit } from '../scope-trace.js';
+import { nameOf, openFrame, outside, rowsOf } from '../scope.js';
+import type { Frame, Scope } from '../scope.js';
+import { endsInTime, findProcessPool, notesIn, runAloneInTime } from './alone.js';
+import type { Work } from './alone.js';
+import { Backstop } from './backstop.js';
+import { currentScope } from './joined-scope.js';
+import type { OuterTransaction } from './outer-transaction.js';
+import type { OwnTransaction } from './own-transaction.js';
+import { ignore } from './pool.js';
+import type { Borrowed, Connection, Pool, PoolScope, Statement } from './pool.js';
+import { QuietLease } from './quiet-lease.js';
+import type { QuietLender } from './quiet-lease.js';
+import { QuietOuter } from './quiet-outer.js';
+import { QuietSends } from './quiet-sends.js';
+import type { Stored } from './quiet-sends.js';
+import { isWrite, QuietTransaction } from './quiet-transaction.js';
+import { SharedConnection } from './shared-connection.js';
+import { Turns } from './turns.js';
+
+/** Decides when a quiet scope commits, and where its messages are stored. */
+export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
+  readonly isQuiet = true;
+  usesDatabase = false;
+  own: OwnTransaction<Connection> | null = null;
+  private transaction: QuietTransaction<Connection> | null = null;
+  /** The pool of the last write, or else of the last read. */
+  private pool: Pool | null = null;
+  private hasWritten = false;
+  /** Those that use the shared connection. */
+  private readonly leases = new Set<object>();
+  /** A transaction has begun beside other work, so nothing tells whose a message is. */
+  private isParallel = false;
+  /** A write has committed on another connection since the last message. */
+  private hasWrittenApart = false;
+  private waiting: QuietMessage[] = [];
+  /** The commit that a publish has asked for. */
+  private committing: Promise<void> | null = null;
+  private loss: { readonly error: unknown } | null = null;
+  private readonly onCommit: (() => void)[] = [];
+  private readonly turns = new Turns(() => this.onFree());
+  private readonly backstop = new Backstop(() => this.onIdle());
+  private readonly sends = new QuietSends();
+  private readonly outer = new QuietOuter();
+
+  private readonly scope: Scope;
+
+  constructor(scope: Scope) {
+    this.scope = scope;
+  }
+
+  get isOpen(): boolean {
+    return this.scope.isOpen;
+  }
+
+  get hasPool(): boolean {
+    return (this.pool ?? findProcessPool()) !== null;
+  }
+
+  get hasBegun(): boolean {
+    return this.transaction?.isOpen === true;
+  }
+
+  get isUncommitted(): boolean {
+    return this.hasBegun || this.waiting.length > 0;
+  }
+
+  isBegunOn(pool: Pool): boolean {
+    return this.hasBegun && this.transaction?.shared.pool === pool;
+  }
+
+  findGuest(): PoolScope | null {
+    const scope = currentScope();
+    return scope === this ? null : scope;
+  }
+
+  inTurn<T>(work: () => Promise<T>): Promise<T> {
+    this.backstop.stop();
+    return this.turns.take(work);
+  }
+
+  borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
+    const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
+    if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
+      this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
+        commit: (reason) => this.commit(reason),
+        onLoss: (error) => this.onLoss(error),
+      });
+    const { shared } = this.transaction;
+    const isSameDatabase = (this.hasBegun || pool.isInterchangeable === true) && shared.pool.database === pool.database;
+    if (shared.pool !== pool && !isSameDatabase) return null;
+    if (isUnused && this.outer.current === null) this.isParallel = false;
+    const lease = new QuietLease<Connection>(this, this.transaction, beforeRelease);
+    this.usesDatabase = true;
+    this.leases.add(lease);
+    return { lease, shared } as unknown as Borrowed<Real>;
+  }
+
+  noteStatement(lease: object, statement: Statement): void {
+    if (statement.kind === 'begin') this.isParallel ||= this.leases.size > 1;
+    if (this.transaction !== null) this.notePool(statement, this.transaction.shared.pool);
+    if (isWrite(statement) && this.own?.holder !== lease) this.outer.note(statement, null, true);
+  }
+
+  private notePool(statement: Statement, pool: Pool): void {
+    if (isWrite(statement) || !this.hasWritten) this.pool = pool;
+    this.hasWritten ||= isWrite(statement);
+  }
+
+  takeBack(lease: object): void {
+    this.leases.delete(lease);
+    if (this.turns.isFree) this.onFree();
+  }
+
+  private onFree(): void {
+    const delays = this.scope.quiet?.running.filter((idleMs): idleMs is number => idleMs !== undefined) ?? [];
+    if (this.isUncommitted) this.backstop.restart(delays.length === 0 ? undefined : Math.max(...delays));
+    if (this.own?.holder === null && !this.isOpen) this.abandon(this.own);
+    if (!this.hasBegun && this.own === null && this.leases.size === 0) this.transaction?.shared.release();
+  }
+
+  /** The code has given its connection back with a transaction open. That goes to the pool, as it always did. */
+  private abandon({ messages }: OwnTransaction<Connection>): void {
+    this.own = null;
+    if (this.transaction !== null) this.transaction.shared.hasBegun = false;
+    this.sends.add(messages.map(logged), null);
+  }
+
+  private onIdle(): void {
+    void this.commitInTurn('idle');
+  }
+
+  waitForSends(statement: Statement): Promise<void> | null {
+    const isFlushPoint = isWrite(statement) || statement.kind === 'begin';
+    if (isFlushPoint && this.waiting.length > 0) this.requestCommit();
+    if (this.committing === null && this.sends.made === null && !this.sends.hasFailure) return null;
+    return this.settle().then(() => (isFlushPoint && this.isOpen ? this.sends.throwFailure() : undefined));
+  }
+
+  /** Resolves when the sends so far are made. */
+  private async settle(): Promise<void> {
+    await this.committing;
+    await this.sends.made;
+  }
+
+  async meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void> {
+    const { kind } = statement;
+    if (kind === 'cancel') return;
+    this.usesDatabase = true;
+    const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
+    // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait for ever.
+    if (this.waiting.length > 0 && (isEnd || isWrite(statement))) this.requestCommit();
+    if (this.committing !== null || this.sends.made !== null) await endsInTime(this.settle());
+    if (isWrite(statement)) this.sends.throwFailure();
+    const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
+    if (!isEnd && isRelated) await this.stepAside('connection');
+    await this.outer.idle;
+    this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
+    this.notePool(statement, pool);
+    if (!isWrite(statement)) return;
+    this.hasWrittenApart = true;
+    if (this.own !== null) this.own.hasForeignWrite = true;
+  }
+
+  async stepAside(reason: EarlyReason): Promise<void> {
+    if (this.hasBegun) await Promise.race([this.nextCommit(), this.commitInTurn(reason)]);
+  }
+
+  /** A quiet scope's messages follow the savepoints of an outer transaction from their publish on. */
+  markMessages(): void {
+    // Nothing waits here for a savepoint.
+  }
+
+  nextCommit(): Promise<void> {
+    return new Promise((resolve) => this.onCommit.push(resolve));
+  }
+
+  isInTransaction({ options }: Frame): boolean {
+    if (this.isParallel) return false;
+    if (this.own !== null) return true;
+    return !this.hasBegun && this.outer.current !== null && (this.outer.isCurrentOwn || options.inTransaction === true);
+  }
+
+  add(message: QuietMessage): void {
+    this.usesDatabase = true;
+    const { current } = this.outer;
+    if (this.isOpen && this.isInTransaction(message.frame)) {
+      // A mock has been called already, and its caller must not wait for the commit.
+      message.caller?.resolve();
+      if (this.own !== null) return this.own.add(message);
+      if (current !== null) return this.follow(current, message);
+    }
+    this.waiting.push(message);
+    if (!message.isDeferred) this.requestCommit(message.caller === undefined);
+    else if (this.turns.isFree) this.onFree();
+  }
+
+  /** Stores a message in a transaction on another connection, and sends it after that has committed. */
+  private follow(outer: OuterTransaction, message: QuietMessage): void {
+    const rows = rowsOf(message);
+    this.hasWrittenApart = false;
+    let stored: Stored | null = this.storedIn(outer.pool);
+    const onFailure = (error: unknown): void => {
+      reportStoreFailure(nameOf(this.scope), rows.length, error);
+      stored = null;
+      this.sends.add([message], null);
+    };
+    if (rows.length > 0)
+      outside(() => void this.outer.run(outer, (handle) => insertRows(handle, rows)).catch(onFailure));
+    const afterCommit = async (): Promise<void> => {
+      if (stored !== null) this.sends.add([this.isOpen ? message : logged(message)], stored);
+      await this.sends.made;
+    };
+    outer.follow({ afterCommit });
+  }
+
+  /** The publishes of one tick share a commit. After a synchronous one, the code goes on for longer than that. */
+  private requestCommit(isSynchronous = false): void {
+    const committing: Promise<void> = this.inTurn(async () => {
+      if (this.waiting.length === 0) return;
+      await (isSynchronous ? new Promise((resolve) => setImmediate(resolve)) : undefined);
+      await this.commit(null).catch(ignore);
+    }).then(() => {
+      if (this.committing === committing) this.committing = null;
+    });
+    this.committing = committing;
+  }
+
+  /** Never rejects: the end of the scope reports a loss. */
+  private commitInTurn(reason: EarlyReason | null): Promise<void> {
+    return this.inTurn(() => this.commit(reason)).catch(ignore);
+  }
+
+  async commit(reason: EarlyReason | null): Promise<void> {
+    if (reason !== null && this.hasBegun) this.reportEarly(reason);
+    const messages = this.waiting.splice(0);
+    try {
+      // A message must not announce writes that are lost.
+      const stored = await this.store(this.loss === null ? messages : []);
+      if (this.loss === null) this.sends.add(messages, stored);
+    } finally {
+      for (const { caller } of this.loss === null ? [] : messages) caller?.reject(this.loss?.error);
+      for (const resolve of this.onCommit.splice(0)) resolve();
+    }
+  }
+
+  private reportEarly(reason: EarlyReason): void {
+    traceEarlyCommit(this.scope, reason);
+    reportQuietCommit(nameOf(this.scope), reason);
+  }
+
+  private onLoss(error: unknown): void {
+    this.loss ??= { error };
+    console.error(`outbox: the commit of '${nameOf(this.scope)}' failed, so its last writes may be lost.`, error);
+  }
+
+  /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
+  private async store(messages: readonly QuietMessage[]): Promise<Stored | null> {
+    const rows = messages.flatMap(rowsOf);
+    if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
+    const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
+    const pool = (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.pool ?? findProcessPool();
+    if (this.hasWrittenApart && outer === null && !this.hasBegun) this.reportEarly('connection');
+    this.hasWrittenApart = false;
+    this.pool ??= pool;
+    const failure = await this.runAndCommit((handle) => insertRows(handle, rows), outer);
+    if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
+    return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
+  }
+
+  /** Runs statements of the outbox where the last write is. Resolves to their error. */
+  private async runAndCommit(
+    work: Work | null,
+    outer: OuterTransaction | null,
+  ): Promise<{ readonly error: unknown } | null> {
+    const { transaction, pool } = this;
+    if (transaction?.isOpen === true && outer === null) return transaction.commit(work);
+    if (work === null || pool === null) return null;
+    const shared = this.own === null && transaction?.shared.pool === pool ? transaction.shared : null;
+    try {
+      if (outer !== null) await this.outer.run(outer, work);
+      else if (shared?.hasConnection === true && !shared.isConnecting) await transaction?.runAlone(work);
+      else await runAloneInTime(pool, work);
+      return null;
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  private storedIn(pool: Pool, outer: OuterTransaction | null = null): Stored {
+    const remove = async (ids: readonly string[]): Promise<void> => {
+      const failure = await this.inTurn(() =>
+        this.runAndCommit((handle) => deleteRows(handle, ids), outer?.isOpen === true ? outer : null),
+      ).catch((error: unknown) => ({ error }));
+      if (failure !== null)
+        console.error(
+          `outbox: the rows ${ids.join(', ')} could not be withdrawn, so the relay will send them.`,
+          failure.error,
+        );
+    };
+    return { note: outer === null ? notesIn(pool, true) : this.outer.notesIn(outer), remove };
+  }
+
+  async endOwn(own: OwnTransaction<Connection>, kind: 'commit' | 'rollBack'): Promise<boolean> {
+    const transaction = this.transaction as QuietTransaction<Connection>;
+    const { shared } = transaction;
+    const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
+    try {
+      // After an error, PostgreSQL answers COMMIT with a rollback.
+      if (kind === 'rollBack' || (own.hasFailed && shared.pool.dialect === 'postgresql')) {
+        await rollBack();
+        return false;
+      }
+      await own.outer.run({ kind }, () => this.commitOwn(own, transaction));
+      return true;
+    } catch (error) {
+      await rollBack();
+      throw error;
+    } finally {
+      this.own = null;
+      this.waiting.push(...own.messages.map((each) => (this.isOpen ? each : logged(each))));
+      if (!this.isOpen) await this.commit(null);
+    }
+  }
+
+  /** Where it can, it leaves the transaction open for a message that follows. */
+  private async commitOwn(own: OwnTransaction<Connection>, transaction: QuietTransaction<Connection>): Promise<void> {
+    const { shared } = transaction;
+    // After an error, MySQL and MongoDB may have ended the transaction.
+    if (own.writes.length === 0 || own.hasFailed) return shared.commit();
+    await shared.restoreSettings(own.settings);
+    if (own.canWait) return transaction.adopt(own);
+    const rows = own.messages.flatMap(rowsOf);
+    if (rows.length === 0) this.reportEarly(own.needsRealCommit ? 'connection' : 'isolation');
+    let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
+    const onFailure = (error: unknown): void => {
+      reportStoreFailure(nameOf(this.scope), rows.length, error);
+      stored = null;
+    };
+    if (stored !== null) await this.outer.run(own.outer, (handle) => insertRows(handle, rows)).catch(onFailure);
+    await shared.commit();
+    this.sends.add(own.messages.splice(0), stored);
+  }
+
+  async commitSoFar(): Promise<void> {
+    if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn(null);
+    await this.outer.idle;
+    await this.settle();
+    if (this.loss !== null) throw this.loss.error;
+    this.sends.throwFailure();
+  }
+
+  async endLevel(mustCommit: boolean): Promise<void> {
+    if (!mustCommit && this.waiting.length === 0) return this.settle().then(() => this.sends.throwFailure());
+    if (this.own?.holder === null && this.turns.isFree) this.onFree();
+    await this.commitSoFar();
+    // A pool hands out a free connection for the note on the next tick, and none once the caller has closed it.
+    if (this.sends.hasNoted) await new Promise<void>((resolve) => process.nextTick(resolve));
+  }
+}
+
+/** Nobody is left to get the error of a send that follows the scope's end. */
+function logged(message: QuietMessage): QuietMessage {
+  return message.mode === 'awaited' ? { ...message, mode: 'caught' } : message;
+}

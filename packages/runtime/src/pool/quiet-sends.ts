@@ -1,0 +1,102 @@
+import type { RunAlone } from '../crash-pass.js';
+import type { QuietMessage } from '../scope-quiet.js';
+import { tracing } from '../scope-trace.js';
+import { joins, outside, traceCommit } from '../scope.js';
+import type { Deferred } from '../scope.js';
+
+/** Where the rows of messages are. */
+export interface Stored {
+  /** Notes on rows that their messages are sent, without waiting. */
+  readonly note: ((ids: readonly string[]) => void) & { readonly runAlone?: RunAlone };
+  /** Never rejects. */
+  remove(ids: readonly string[]): Promise<void>;
+}
+
+interface Failure {
+  readonly error: unknown;
+  /** The messages behind it are withdrawn, whatever their scope says. */
+  readonly withdraws: boolean;
+}
+
+/** Makes the sends of a quiet scope, in order. */
+export class QuietSends {
+  /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
+  made: Promise<void> | null = null;
+  /** Whether a send has been noted on its row. */
+  hasNoted = false;
+  /** The error of a send whose caller got a stand-in, until the code has it. */
+  private failure: Failure | null = null;
+
+  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
+  add(messages: readonly QuietMessage[], stored: Stored | null): void {
+    if (messages.length === 0) return;
+    const made: Promise<void> = outside(() =>
+      (this.made ?? Promise.resolve())
+        .then(() => this.sendAll(messages, stored))
+        .then(() => {
+          if (this.made === made) this.made = null;
+        }),
+    );
+    this.made = made;
+  }
+
+  get hasFailure(): boolean {
+    return this.failure !== null;
+  }
+
+  /** Throws an error that the code has not seen yet. */
+  throwFailure(): void {
+    const { failure } = this;
+    this.failure = null;
+    if (failure !== null) throw failure.error;
+  }
+
+  private async sendAll(messages: readonly QuietMessage[], stored: Stored | null): Promise<void> {
+    const dropped: readonly Deferred[] =
+      stored === null || tracing.folder === '' ? [] : await traceCommit(messages, stored.note);
+    if (stored !== null) joins.afterStore?.();
+    for (const [at, message] of Array.from(messages.entries())) {
+      if (this.failure !== null) return this.skip(messages.slice(at), stored, this.failure);
+      const { rows, frame, isAlwaysSent = false } = message;
+      const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
+      if (isRelayed || dropped.includes(message)) message.caller?.resolve();
+      else if (message.caller === undefined) await this.send(message, stored);
+      else void message.run(this.onSentOf(message, stored), () => withdraw([message], stored));
+    }
+  }
+
+  private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
+    const { mode, rows, isCall = false } = message;
+    const run = async (): Promise<unknown> => await message.run(this.onSentOf(message, stored));
+    const running = run().catch(async (error: unknown) => {
+      if (mode !== 'awaited')
+        return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+      await withdraw([message], stored);
+      this.failure = { error, withdraws: isCall };
+    });
+    if (mode !== 'unawaited') await running;
+  }
+
+  /** The legacy code would not have reached these messages. The first that the code awaits throws the error. */
+  private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
+    await withdraw(messages, stored, failure.withdraws);
+    for (const { caller, mode } of messages) {
+      if (caller !== undefined && mode === 'awaited') this.failure = null;
+      if (mode === 'awaited') caller?.reject(failure.error);
+      else caller?.resolve();
+    }
+  }
+
+  private onSentOf({ rows, reportsSend }: QuietMessage, stored: Stored | null): (() => void) | undefined {
+    if (stored === null || reportsSend !== true) return undefined;
+    return () => {
+      this.hasNoted = true;
+      stored.note(rows.map(({ id }) => id));
+    };
+  }
+}
+
+async function withdraw(messages: readonly QuietMessage[], stored: Stored | null, isForced = false): Promise<void> {
+  const rows = messages.flatMap((each) => (isForced || each.frame.options.withdraw === true ? each.rows : []));
+  if (rows.length > 0) await stored?.remove(rows.map(({ id }) => id));
+}
