@@ -183,6 +183,8 @@ export interface Subscriber extends Place {
   readonly destination: string | null;
   /** Whether all of its writes are behind the inbox, in the transaction that asks it. */
   readonly inbox: boolean;
+  /** Whether its inbox can read an id that is not in the body. Set in a scan's output, and for a subscriber of another project. */
+  readonly readsHeaders?: boolean;
   /** If it asks the inbox, the writes that are not. Internal. */
   readonly unguardedWrites?: readonly Place[];
   /** Why it needs no inbox, if a comment `outboxify-idempotent: <reason>` in it says so. */

@@ -118,7 +118,7 @@ export function factsOf({
     subscribers: result.subscribers,
     externalSubscribers,
     subscriberArgs: subscriberFiles.length === 0 ? [] : ['--subscribers', ...subscriberFiles],
-    missingIds: findMissingIds(workspace, result, [...result.subscribers, ...externalSubscribers]),
+    missingIds: findMissingIds({ workspace, config }, result, [...result.subscribers, ...externalSubscribers]),
     evidence,
     figures,
     now,

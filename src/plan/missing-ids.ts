@@ -10,13 +10,15 @@ import { goesToExchange } from './handlers.js';
 import { gateReason } from './reasons.js';
 import { isNamed, subscribersOf } from './subscriptions.js';
 import { findUnstampedMessages, type UnstampedMessage } from '../rewrite/php/unstamped-messages.js';
+import { mayHaveIdOnlyBeside, hasIdInBody } from '../rewrite/typescript/rules/id-place.js';
+import { findUnreadIds, type Checkout, type UnreadCause } from './unread-ids.js';
 import { isPhp } from '../rewrite/engine/languages.js';
 
 export interface MissingId extends Place {
   readonly subscriber: Subscriber;
   readonly destination: string | null;
   /** `no-room`: the body is no JSON object. `legacy`: the handler is not rewritten yet. `no-write`: it never will be. */
-  readonly cause: 'no-room' | 'legacy' | 'no-write' | UnstampedMessage['cause'];
+  readonly cause: 'no-room' | 'legacy' | 'no-write' | UnstampedMessage['cause'] | UnreadCause;
   /** Whether the message is stored, so that a relay would deliver it a second time. */
   readonly isStored: boolean;
 }
@@ -26,10 +28,11 @@ const HAS_BROKER_ID = /^(?:bullmq|aws-|azure-)/;
 
 /** Returns the publishes of this repository that give a subscriber no id. */
 export function findMissingIds(
-  workspace: Workspace,
+  checkout: Checkout,
   result: ScanResult,
   subscribers: readonly Subscriber[],
 ): readonly MissingId[] {
+  const { workspace } = checkout;
   const relying = subscribers.filter(({ idempotent }) => idempotent === undefined);
   const ofSymfony = findUnstampedMessages(
     workspace,
@@ -42,6 +45,7 @@ export function findMissingIds(
       result,
       relying.filter(({ file }) => !isPhp(file)),
     ),
+    ...findUnreadIds(checkout, result, relying).map((each) => ({ ...each, isStored: true })),
     ...ofSymfony.map((each) => ({ ...each, isStored: false })),
   ];
 }
@@ -67,7 +71,9 @@ function findInJavaScript(
     const { publish, handler, stage } = finding;
     const { file, line } = publish.path[0] ?? publish;
     const { destination } = publish;
-    if (isPhp(file) || findBareBody(projectOf(workspace), publish) === null)
+    const project = projectOf(workspace);
+    if (!isPhp(file) && mayHaveIdOnlyBeside(project, finding) && !hasIdInBody(project, publish)) return [];
+    if (isPhp(file) || findBareBody(project, publish) === null)
       return stage === 'legacy' ? withoutId({ ...publish, file, line }, handler.span, 'legacy') : [];
     // A wrapper that passes on only the body loses a header's id.
     const losesHeader = ({ via }: Subscriber): boolean =>
@@ -91,6 +97,20 @@ function findInJavaScript(
 const remedies: Readonly<Record<MissingId['cause'], string>> = {
   'no-room':
     "Its body is not a JSON object, so it has no place for one. Send an object, or mark the subscriber with '--idempotent <reason>'.",
+  'no-scope':
+    "The id travels beside the body, and only a 'withInbox' in the subscriber reads it there. Run 'outboxify inbox' for it with '--undo --write', and again with '--form captured --write'. Keep its consumer name.",
+  'body-only':
+    "The id travels beside the body, and 'withInbox' is given only the body. Give it the client's whole message; in Nest, '{ payload, context }' with the parameter of '@Ctx()' or '@RabbitRequest()'.",
+  wrapper:
+    "The id travels beside the body, and the subscriber's wrapper passes only the body. Let it pass 'fromMessage(message, body)', which 'runtime/with-inbox' exports.",
+  'older-inbox':
+    "The id travels beside the body, where the run time of the subscriber's service does not look. Run 'outboxify update --write', and deploy that service first.",
+  'no-attributes':
+    'The id is an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
+  'php-inbox':
+    "The id travels beside the body, where Symfony's inbox does not look. Send 'integrationEvent(message)', which has the id in the body too.",
+  elsewhere:
+    "The id travels beside the body, and the subscriber's scan does not say that its inbox reads it there. Update outboxify in its project, give 'withInbox' the client's whole message, deploy that, and scan it again.",
   legacy: 'It gets one when its handler is at dual-publish.',
   'no-write':
     "Its publisher writes nothing and is never rewritten: send 'integrationEvent(message)' there, or add a UUID as 'eventId'.",

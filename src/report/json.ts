@@ -138,8 +138,19 @@ export function toJsonSubscriber({
   inbox,
   writes,
   idempotent,
+  readsHeaders,
 }: Subscriber): object {
-  return { file, line, name, bus, destination, inbox, writes, ...(idempotent === undefined ? {} : { idempotent }) };
+  return {
+    file,
+    line,
+    name,
+    bus,
+    destination,
+    inbox,
+    writes,
+    ...(idempotent === undefined ? {} : { idempotent }),
+    ...(readsHeaders === undefined ? {} : { readsHeaders }),
+  };
 }
 
 function toJsonOutbox({ role, name, declared, inserts, relays, guards }: OutboxSeen): object {

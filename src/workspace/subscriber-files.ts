@@ -47,7 +47,7 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
   const wrong = (field: string, expected: string): UsageError =>
     badFile(scanFile, `is damaged: 'subscribers[${index}]${field}' must be ${expected}`);
   if (!isObject(entry)) throw wrong('', 'an object');
-  const { file, line, name, bus, destination, inbox, writes, idempotent } = entry;
+  const { file, line, name, bus, destination, inbox, writes, idempotent, readsHeaders } = entry;
   if (typeof file !== 'string') throw wrong('.file', 'a string');
   if (typeof line !== 'number') throw wrong('.line', 'a number');
   if (typeof name !== 'string') throw wrong('.name', 'a string');
@@ -65,6 +65,8 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
     inbox,
     writes,
     ...(idempotent === undefined ? {} : { idempotent }),
+    // An earlier release did not say.
+    ...(inbox ? { readsHeaders: readsHeaders === true } : {}),
     scanFile,
     // A scan file has no offsets. The line is enough to tell two subscribers of one file apart.
     span: { file, start: line, end: line },

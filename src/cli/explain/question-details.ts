@@ -15,7 +15,7 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
     'This holds up no rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
   ],
   'event-id': [
-    'Answer `yes` if the field identifies the message, and otherwise rename it first. In Node, `inbox` asks if the subscriber mentions the field, but not if only a function that it calls does.',
+    'Answer `yes` if the field identifies the message, and otherwise rename it first. In Node, `inbox` asks if the subscriber mentions the field, but not if only a function that it calls does. It also asks if a subscriber without an inbox spreads an object into several messages for this one.',
   ],
   subscriptions: [
     'This happens with a loop, a factory or a base class. Answer `yes` if each event reaches only one of the subscriptions. Otherwise give each its own function.',

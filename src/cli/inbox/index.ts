@@ -130,7 +130,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       )
         return prepared;
       const missing = findMissingIds(
-        workspace,
+        { workspace, config },
         analysis.result,
         analysis.result.subscribers.filter((each) => isSameFunction(each, subscriber)),
       );

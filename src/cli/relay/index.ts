@@ -28,6 +28,7 @@ import { nameOne, serviceNamed } from '../service.js';
 import { externalSubscribers } from '../subscribers.js';
 import { runConnector, type Delivery } from './cdc.js';
 import { findMissingIds } from '../../plan/missing-ids.js';
+import { withHeaderReading } from '../../plan/unread-ids.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from '../../generate/relay/generate.js';
 import { olderCode } from '../../generate/relay/older-code.js';
@@ -153,7 +154,7 @@ async function gate(
   result: ScanResult,
 ): Promise<readonly Reason[]> {
   const subscribers = [...result.subscribers, ...(await subscribersBeside(context)), ...externalSubscribers(context)];
-  return relayGate(routes, subscribers, findMissingIds(context.workspace, result, subscribers));
+  return relayGate(routes, subscribers, findMissingIds(context, result, subscribers));
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */
@@ -165,7 +166,7 @@ async function subscribersBeside({
   if (surroundings === null) return [];
   const { workspace, config } = await openContext({ cwd: path.join(cwd, surroundings.root), quiet: true });
   const { result } = await analyseProject({ workspace, config, out });
-  return result.subscribers
+  return withHeaderReading({ workspace, config }, result.subscribers)
     .filter(({ file }) => !isInFolder(file, surroundings.project))
     .map((subscriber) => ({ ...subscriber, file: joinPath(surroundings.root, subscriber.file) }));
 }

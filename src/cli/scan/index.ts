@@ -42,7 +42,12 @@ async function report(
     const { notLookedAt, renderJson } = await import('../../report/json.js');
     const { result, verdicts } = await scanAndPlan(context, paths);
     const tool = { name: 'outboxify', version: version() };
-    const text = renderJson(timed(result, started), { tool, rewriteOf: ({ id }) => verdicts.get(id) ?? notLookedAt });
+    const { withHeaderReading } = await import('../../plan/unread-ids.js');
+    const subscribers = withHeaderReading(context, result.subscribers);
+    const text = renderJson(timed({ ...result, subscribers }, started), {
+      tool,
+      rewriteOf: ({ id }) => verdicts.get(id) ?? notLookedAt,
+    });
     return { result, text };
   }
   const { result, analysis } = await scanProject(context, paths);

@@ -42,7 +42,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     'event-id': {
       choices: ['yes'],
-      about: "An inbox takes the field 'eventId' for the id of the message.",
+      about: "An inbox takes the field 'eventId' for the id of a message that has none beside its body.",
       example: ["await queue.add('booked', { eventId: concert.id }); // A second booking would be skipped."],
     },
     subscriptions: {
@@ -99,7 +99,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     visibility: {
       choices: ['miss'],
-      about: 'A check after a write no longer sees what concurrent calls have written but not committed.',
+      about:
+        'A check after a write no longer sees what concurrent calls have written but not committed. In an inbox, nobody sees the progress that a long job saves.',
       example: [
         'await seats.insert({ showId });',
         'if ((await seats.countBy({ showId })) > limit) await cancel(); // Two calls can both pass.',

@@ -52,6 +52,30 @@ export function eventIdQuestion(host: string): Wording {
   };
 }
 
+export function copiedIdQuestion(publish: string, worker: string): Wording {
+  return {
+    text: `${publish} in '${worker}' copies fields into several messages, and may copy an 'eventId' with them. Does each get an id of its own? If not, give '${worker}' its inbox first, or send 'integrationEvent(message)' there.`,
+    choices: [
+      {
+        value: 'yes',
+        text: "Of the messages that do share an 'eventId', only the first is processed. The others are lost without an error.",
+      },
+    ],
+  };
+}
+
+export function progressQuestion(write: string): Wording {
+  return {
+    text: `${write} appears to save the progress of long work, which the inbox would hold in one transaction. May others miss it until the work has ended? If not, make the work safe to repeat, and use '--idempotent <reason>'.`,
+    choices: [
+      {
+        value: 'miss',
+        text: 'Nobody sees the progress before the end, and a crash undoes all of it. The row stays locked meanwhile, so a request that cancels the work waits until it is over.',
+      },
+    ],
+  };
+}
+
 export function subscriptionsQuestion(name: string, varying: string): Wording {
   return {
     text: `'${name}' may be subscribed several times, with a different ${varying}, and all share one name in the inbox. Does each event reach only one of them? If not, give each a function of its own.`,

@@ -16,6 +16,9 @@ import { markOtherWrites } from './inbox/other-database.js';
 import { unseenFieldNotes } from '../rules/unseen-fields.js';
 import { checkRetries } from '../rules/retries.js';
 import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
+import { lacksAttributes } from '../rules/inbox-headers.js';
+import { askAboutProgress } from './inbox/progress.js';
+import { askAboutSharedIds } from './inbox/shared-ids.js';
 import { checkResult } from './inbox/result.js';
 import { findUnreadUse, findVaryingPart, subscriptionLabel } from './inbox/subscriptions.js';
 import { findWork, isWork } from './inbox/work.js';
@@ -30,11 +33,11 @@ import { describe, fileOf, isWrite, levelsOf, rangeOf, type Step } from '../trac
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
-import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { hasTableCode } from '../../../generate/code/table-code.js';
 import { findForwardedTo } from './inbox/forwarding.js';
-import { eventIdQuestion, subscriptionsQuestion } from '../../engine/questions/subscribers.js';
+import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 
 /** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
 export const inboxScope = {
@@ -52,6 +55,9 @@ const ONCE = 'The work and its inbox record now commit together, and a duplicate
 const ALL_OR_NOTHING = `${ONCE} An error in the work rolls all of its writes back.`;
 const LAST_PART =
   "What follows the last 'commitSoFar' now commits together with the inbox record, and a later duplicate skips the work.";
+
+const ASK_FOR_ATTRIBUTES =
+  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".';
 
 const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
 const NO_WORK = 'No effect was found in it.';
@@ -120,8 +126,8 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       `The work of '${name}' (${file}:${line}) cannot be followed. Await it in the subscriber's own body.`,
     );
   if (work !== null) checkMovable(work, verdict, true);
-  if (findIn(host, (node) => ts.isIdentifier(node) && node.text === 'eventId') !== undefined)
-    verdict.decide({ id: handlerQuestionId(state, 'event-id'), ...eventIdQuestion(describe(host)) });
+  askAboutSharedIds(state, subscriber);
+  if (lacksAttributes(code.project, context.service, subscriber)) verdict.notes.add(ASK_FOR_ATTRIBUTES);
   const unread = findUnreadUse(code, subscribed);
   if (unread !== undefined)
     verdict.refuse(
@@ -148,6 +154,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needs = planTransaction(state, isKept);
+  askAboutProgress(state);
   checkService(state);
   const events = planEvents(state, modes);
   const named = target === null ? subscriber : { ...subscriber, name: subscriber.forwardsTo?.name ?? name };

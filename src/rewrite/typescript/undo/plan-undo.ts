@@ -63,6 +63,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
     : new Set([
         ...placesInScopes(workspace, config, (scope) => isRemoved(placeOf(scope), undos)),
         ...placesOfNotedSends(workspace, config, record, others),
+        ...placesOfWrappers(record, others),
       ]);
   const choose: Choice = (part, { file }) => {
     if (!inScopes.has(part.place)) return part.hunk;
@@ -91,6 +92,14 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   }
   for (const [each, files] of open) texts.set(each.path, files.length === 0 ? null : recordText(each, files));
   return { record, changes: toChanges(workspace, texts), kept: (open.get(kept) ?? []).map(({ file }) => file) };
+}
+
+/** The first inbox behind a wrapper gives it `fromMessage`, and later ones rely on that. */
+function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): readonly string[] {
+  if (!others.some(({ stage }) => stage === 'inbox')) return [];
+  return [record, ...others.filter(({ stage }) => stage === keptStage)]
+    .flatMap(editedFiles)
+    .flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, /\bfromMessage\(/g)).map(({ place }) => place));
 }
 
 function isCovered(workspace: Workspace, undo: FileUndo, choose: Choice): boolean {

@@ -1,15 +1,7 @@
 import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
-import {
-  decoratorNames,
-  decoratorsOf,
-  enclosingFunction,
-  findIn,
-  isInside,
-  unwrap,
-  type FunctionNode,
-} from '../../../../editing/ast.js';
-import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
+import { decoratorNames, decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../../editing/ast.js';
+import { freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
 import { indentAt } from '../../../../editing/style.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
@@ -18,6 +10,11 @@ import { describe, fileOf } from '../../trace/trace.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import { findStrippedClass, parameterDecorator } from '../../rules/stripped-id.js';
 import { isInSources } from '../../trace/sources.js';
+import { supports } from '../../../../generate/code/api-level.js';
+import { canImportOutbox } from '../../../../workspace/libraries.js';
+import { hasNestHeaders } from '../../rules/id-place.js';
+import { isFromMessage } from '../../rules/inbox-headers.js';
+import { findSource, isRepeatedFor, nameOfSource, NOT_MESSAGE } from './wrapper.js';
 
 /** Where a subscriber handles one message, and what it knows that message by. */
 export interface Delivery {
@@ -33,9 +30,10 @@ interface Tools {
   readonly verdict: Verdict;
 }
 
-/** The fields in which clients keep a message, or its body. */
-const CARRIER = /^(?:message|data|content|value|body|Body)$/;
-const NOT_MESSAGE = /^_?(?:e|err|error|channel|pattern|topic|subject|queue\w*|)$/i;
+const PAYLOAD_DECORATORS: Readonly<Record<string, keyof typeof NEST_PARAMETERS>> = {
+  'nest-clientproxy': 'Payload',
+  'golevelup-rabbitmq': 'RabbitPayload',
+};
 const NOT_OBJECT = /^(?:number|boolean|bigint|(?:Readonly)?Array<.*|.*\[\])$/;
 
 /** Finds the message of a subscriber, and gives it a parameter where it has none. Returns null after a refusal. */
@@ -46,7 +44,7 @@ export function findDelivery(
 ): Delivery | null {
   if (subscriber.via === undefined && (subscriber.isLoop === true || takesBatch(fn)))
     return fromLoop(tools, subscriber, fn);
-  const decorator = { 'nest-clientproxy': 'Payload', 'golevelup-rabbitmq': 'RabbitPayload' }[subscriber.bus];
+  const decorator = PAYLOAD_DECORATORS[subscriber.bus];
   const message =
     subscriber.via !== undefined
       ? fromWrapper(tools, subscriber, fn)
@@ -112,9 +110,10 @@ function indexOfMessage({ bus }: Subscriber, fn: FunctionNode): number {
 }
 
 /** A wrapper of the project has to pass the whole message on, parsed or not. */
-function fromWrapper(tools: Tools, { via, name }: Subscriber, fn: FunctionNode): string | null {
+function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): string | null {
+  const { via, name } = subscriber;
   const call = via === undefined ? null : tools.code.callAt(via);
-  const index = call?.arguments.findIndex((each) => isWholeMessage(each, call)) ?? -1;
+  const index = call?.arguments.findIndex((each) => findSource(each, call) !== null) ?? -1;
   const message = call?.arguments[index];
   if (call !== null && message !== undefined && isRepeatedFor(call, message)) {
     tools.verdict.refuse(
@@ -123,7 +122,11 @@ function fromWrapper(tools: Tools, { via, name }: Subscriber, fn: FunctionNode):
     );
     return null;
   }
-  if (index >= 0) return nameOf(tools, fn, index, false);
+  const source = call === null || message === undefined ? null : findSource(message, call);
+  if (message !== undefined && source !== null) {
+    noteSource(tools, subscriber, message, source);
+    return nameOf(tools, fn, index, false);
+  }
   tools.verdict.refuse(
     'message-part',
     `${call === null ? 'Its wrapper' : describe(call)} gives '${name}' only a part of the message, which has no eventId. Pass the whole message as a further argument.`,
@@ -131,56 +134,24 @@ function fromWrapper(tools: Tools, { via, name }: Subscriber, fn: FunctionNode):
   return null;
 }
 
-/** A retry ends with its first success, but a loop over a list does not. */
-function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): boolean {
-  const fn = enclosingFunction(call);
-  const loop = ts.findAncestor(call, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
-  if (loop === undefined) return false;
-  const canEndEarly = findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)) !== undefined;
-  if (canEndEarly && !ts.isForOfStatement(loop) && !ts.isForInStatement(loop)) return false;
-  return !identifiersIn(message).some((name) => isInside(findVariable(name, name.text) ?? call.getSourceFile(), loop));
-}
-
-function isWholeMessage(given: ts.Expression, call: ts.CallExpression, depth = 0): boolean {
-  const node = unwrap(ts.isAwaitExpression(given) ? given.expression : given);
-  const isWhole = (each: ts.Expression): boolean => depth < 8 && isWholeMessage(each, call, depth + 1);
-  const isRaw = (each: ts.Expression): boolean => isWhole(each) && !isParsed(each);
-  if (ts.isConditionalExpression(node)) return isWhole(node.whenTrue) || isWhole(node.whenFalse);
-  if (ts.isBinaryExpression(node)) return isWhole(node.left);
-  if (ts.isPropertyAccessExpression(node)) return CARRIER.test(node.name.text) && isRaw(node.expression);
-  if (ts.isCallExpression(node)) {
-    const callee = unwrap(node.expression);
-    if (/^(?:toString|string|json)$/.test(methodOf(node)) && ts.isPropertyAccessExpression(callee))
-      return isWhole(callee.expression);
-    return (
-      /parse|decode|deserialize|^String$/i.test(methodOf(node)) &&
-      node.arguments[0] !== undefined &&
-      isWhole(node.arguments[0])
+/** Has a wrapper that passes on the parsed body note where that came from, since the id may be in a header. */
+function noteSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: ts.Expression, source: ts.Node): void {
+  const name = nameOfSource(source);
+  if (bus === 'redis' || name === body.getText() || isFromMessage(body)) return;
+  const { workspace, service } = code.context;
+  const canImport = canImportOutbox(workspace, service, fileOf(body)) && supports(workspace, service, 'quietScope');
+  if (name === null || !canImport) {
+    verdict.notes.add(
+      `${describe(body)} is only the body of the message, and a rewritten publisher sends the id beside it. Until the wrapper passes the client's whole message, or 'fromMessage(message, body)', the inbox cannot drop a copy of such a message.`,
     );
+    return;
   }
-  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  if (declaration === null || enclosingFunction(declaration) !== enclosingFunction(call)) return false;
-  if (ts.isParameter(declaration)) return !NOT_MESSAGE.test(declaration.name.getText());
-  if (!ts.isBindingElement(declaration)) return valuesOf(declaration).some(isWhole);
-  const owner = declaration.parent.parent;
-  const isOfRaw = ts.isParameter(owner) || (owner.initializer !== undefined && isRaw(owner.initializer));
-  return isOfRaw && CARRIER.test((declaration.propertyName ?? declaration.name).getText());
+  edits.set.insert(fileOf(body), body.getStart(), `fromMessage(${name}, `);
+  edits.set.insert(fileOf(body), body.end, ')');
+  edits.need(body, 'fromMessage', 'with-inbox');
 }
 
-function valuesOf({ initializer, name, parent }: ts.VariableDeclaration): readonly ts.Expression[] {
-  const isAssigned = (node: ts.Node): boolean =>
-    ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && node.left.getText() === name.getText();
-  const assignment = findIn(parent.parent.parent, isAssigned) as ts.BinaryExpression | undefined;
-  return [initializer, assignment?.right].flatMap((each) => each ?? []);
-}
-
-function isParsed(node: ts.Expression): boolean {
-  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  const values = declaration !== null && ts.isVariableDeclaration(declaration) ? valuesOf(declaration) : [node];
-  return values.some((each) => findIn(each, ts.isCallExpression) !== undefined);
-}
-
-function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | null {
+function fromNest(tools: Tools, fn: FunctionNode, decorator: keyof typeof NEST_PARAMETERS): string | null {
   const { code, edits, verdict } = tools;
   const isDecorated = fn.parameters.some((each) => decoratorNames(each).length > 0);
   const payloads = isDecorated
@@ -188,8 +159,9 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | n
     : fn.parameters.slice(0, 1);
   let whole = payloads.find((each) => (parameterDecorator(each, decorator) ?? null) === null);
   const validated = payloads.filter((each) => !ts.isStringLiteralLike(parameterDecorator(each, decorator) ?? each));
+  const hasHeaders = decorator === 'RabbitPayload' || hasNestHeaders(code.project);
   for (const parameter of validated) {
-    if (NOT_OBJECT.test(parameter.type?.getText() ?? ''))
+    if (!hasHeaders && NOT_OBJECT.test(parameter.type?.getText() ?? ''))
       verdict.refuse(
         'message-not-object',
         `The message of ${describe(parameter)} is not an object, so it has no eventId by which to tell a second delivery. Let the publisher send an object.`,
@@ -206,24 +178,49 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | n
     if (isPassedOn && whole !== undefined)
       verdict.notes.add(`${describe(parameter)} now has 'eventId'. Check that no query gets that object as it is.`);
   }
-  const context = fn.parameters.find((each) => parameterDecorator(each, 'Ctx') !== undefined)?.name;
-  const name =
-    whole !== undefined || !isDecorated
-      ? nameOf(tools, fn, whole === undefined ? 0 : fn.parameters.indexOf(whole), false)
-      : addPayload(tools, fn, decorator);
-  if (name === null || context === undefined || !ts.isIdentifier(context)) return name;
-  return `{ ${name === 'payload' ? name : `payload: ${name}`}, ${context.text === 'context' ? 'context' : `context: ${context.text}`} }`;
+  return nameParts(tools, fn, decorator, whole);
 }
 
-function addPayload({ edits }: Tools, fn: FunctionNode, decorator: string): string {
-  const name = freeName(['message', 'wholeMessage'], takenNames(fn));
-  addParameter(edits, fn, `@${decorator}() ${name}?: unknown`);
-  edits.set.need(
-    fileOf(fn),
-    decorator,
-    decorator === 'Payload' ? '@nestjs/microservices' : '@golevelup/nestjs-rabbitmq',
-  );
-  return name;
+/** The decorator of the parameter that has the headers, and the package of both, by the decorator of the payload. */
+const NEST_PARAMETERS = {
+  Payload: { context: 'Ctx', module: '@nestjs/microservices' },
+  RabbitPayload: { context: 'RabbitRequest', module: '@golevelup/nestjs-rabbitmq' },
+} as const;
+
+/** Returns the payload together with the context, which has the headers. Parameters that are missing are added. */
+function nameParts(
+  tools: Tools,
+  fn: FunctionNode,
+  decorator: keyof typeof NEST_PARAMETERS,
+  whole: ts.ParameterDeclaration | undefined,
+): string | null {
+  const { set } = tools.edits;
+  const { context: contextDecorator, module } = NEST_PARAMETERS[decorator];
+  const added: string[] = [];
+  const add = (names: [string, string], by: string | null): string => {
+    const name = freeName(names, takenNames(fn));
+    added.push(`${by === null ? '' : `@${by}() `}${name}?: unknown`);
+    if (by !== null) set.need(fileOf(fn), by, module);
+    return name;
+  };
+  const isPlain = whole !== undefined && fn.parameters.every((each) => decoratorNames(each).length === 0);
+  // Without decorators, Nest passes only the payload, and golevelup the client's message too.
+  const isPositional = isPlain && decorator === 'RabbitPayload';
+  if (isPlain && !isPositional) {
+    set.insert(fileOf(fn), whole.getStart(), `@${decorator}() `);
+    set.need(fileOf(fn), decorator, module);
+  }
+  const payload =
+    whole === undefined
+      ? add(['message', 'wholeMessage'], decorator)
+      : nameOf(tools, fn, fn.parameters.indexOf(whole), false);
+  const present = isPositional
+    ? fn.parameters[1]
+    : fn.parameters.find((each) => parameterDecorator(each, contextDecorator) === null && ts.isIdentifier(each.name));
+  const context = present?.name.getText() ?? add(['context', 'messageContext'], isPositional ? null : contextDecorator);
+  if (added.length > 0) addParameter(tools.edits, fn, added.join(', '));
+  if (payload === null || (present !== undefined && !ts.isIdentifier(present.name))) return payload;
+  return `{ ${payload === 'payload' ? payload : `payload: ${payload}`}, ${context === 'context' ? context : `context: ${context}`} }`;
 }
 
 /** A ValidationPipe with a whitelist drops or rejects a field that the class does not declare. */
