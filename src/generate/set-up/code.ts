@@ -19,6 +19,7 @@ import { withSettings } from '../code/settings.js';
 import { isSharedByTables } from '../legacy/flat-code.js';
 import { withTableConstants } from '../legacy/inline-settings.js';
 import { hasTemplate } from '../code/files.js';
+import { isAsRecorded } from '../../editing/same-code.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
@@ -107,7 +108,8 @@ export function inTheWay({ workspace, service }: MigrationRequest, { file, befor
   if (
     present === null ||
     present.replaceAll('\r\n', '\n') === after ||
-    (isCommon(service, file) && exportsAll(present, after ?? ''))
+    (isCommon(service, file) && exportsAll(present, after ?? '')) ||
+    isOfEarlierRelease({ workspace, service }, file, present)
   )
     return [];
   return [
@@ -116,6 +118,16 @@ export function inTheWay({ workspace, service }: MigrationRequest, { file, befor
       message: `'${file}' exists and is not what would be written. Move it away, or name another directory as 'outbox' of the service in outboxify.json.`,
     },
   ];
+}
+
+/** An unedited file of the run time is replaced when the new code needs that. */
+function isOfEarlierRelease(
+  { workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>,
+  file: string,
+  present: string,
+): boolean {
+  const recorded = readGenerated(workspace, service)?.files.get(path.posix.relative(service.outbox, file));
+  return isRuntimeFile(service, file) && recorded !== undefined && isAsRecorded(file, recorded, present);
 }
 
 /** Whether a file has every export of another: then the code that imports it works, however the project has formatted or changed it. */

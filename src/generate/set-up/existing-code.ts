@@ -5,6 +5,8 @@ import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
+import type { ServiceConfig } from '../../core/config.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 import { findFilesBelow } from '../legacy/api-level.js';
 import { classFile, readClass, type Placed } from '../symfony/layout.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -18,7 +20,7 @@ export interface CodeChanges {
   readonly reasons: readonly Reason[];
 }
 
-/** Where the changes add `withOutbox`, or a PHP class that traces, to generated code that exists, merges that code with today's templates, as `update` does. */
+/** Where the changes add `withOutbox`, a file that needs a newer run time, or a PHP class that traces, to generated code that exists, merges that code with today's templates, as `update` does. */
 export async function withExistingCode(
   { workspace, config, service }: MigrationRequest,
   changes: readonly Change[],
@@ -26,7 +28,10 @@ export async function withExistingCode(
 ): Promise<CodeChanges> {
   const changed = withChanges(workspace, changes);
   const addsScope = !hasScope(workspace, service) && hasScope(changed, service);
-  if (generated === null || !(addsScope || lacksTracer(changed, service)))
+  if (
+    generated === null ||
+    !(addsScope || addsToOlderRuntime(workspace, service, changes) || lacksTracer(changed, service))
+  )
     return { changes, generated, refusals: [], reasons: [] };
   const update =
     readGenerated(workspace, service) === null
@@ -44,6 +49,15 @@ export async function withExistingCode(
       message: `'${classFile(service, 'Scope/Scopes.php')}' is too old for the new classes. Run 'outboxify update --write', then this again.`,
     });
   return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons: update.reasons };
+}
+
+/** The files of Node's run time import names from each other that came with level 5. */
+function addsToOlderRuntime(workspace: Workspace, service: ServiceConfig, changes: readonly Change[]): boolean {
+  return (
+    service.orm !== 'doctrine' &&
+    changes.some(({ file, before }) => before === null && isRuntimeFile(service, file)) &&
+    findFilesBelow(workspace, service, 5).length > 0
+  );
 }
 
 /** Whether a PHP class uses the tracer of `Scopes`, which releases up to 0.3 do not have. */

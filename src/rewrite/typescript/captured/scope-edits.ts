@@ -30,6 +30,7 @@ import { importOf } from '../trace/client-source.js';
 import { isRuntimeFile } from '../../../workspace/layout.js';
 import { isExported } from '../../../workspace/entry.js';
 import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
+import { findFilesBelow } from '../../../generate/legacy/api-level.js';
 import { supports, type Feature } from '../../../generate/code/api-level.js';
 
 /** The generated file that exports each function. */
@@ -230,12 +231,12 @@ export class ScopeEdits implements SpanEdits {
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
     const has = (file: string): boolean => findCodeFile(workspace, owner, file) !== null;
-    if (
-      NEEDS_NEWER_MESSAGE.test(stem) &&
-      has('buses/message') &&
-      !has(stem) &&
-      !supports(workspace, owner, 'jobAndCloudBuses')
-    )
+    const lacksMessage =
+      NEEDS_NEWER_MESSAGE.test(stem) && has('buses/message') && !supports(workspace, owner, 'jobAndCloudBuses');
+    // A new bus imports names that the files beside it have had since level 5.
+    const lacksIds =
+      stem.startsWith('buses/') && has('buses/event-id') && findFilesBelow(workspace, owner, 5).length > 0;
+    if (!has(stem) && (lacksMessage || lacksIds))
       this.verdict.refuse(
         'no-outbox',
         `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
