@@ -1,6 +1,6 @@
 // What a scope and a joined pool cost, as ratios in one run, and whether memory grows. See "Scopes" in docs/measurements.md.
 //   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000]
-// It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio or the growth is above its limit.
+// It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio, the share of early commits or the growth is above its limit.
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
-const limits = { scope: 1.25, pool: 1.03, growthMb: 2 };
+const limits = { scope: 1.25, quiet: 1.5, earlyShare: 0.001, pool: 1.03, growthMb: 2 };
 const callsPerTurn = 100;
 const insert = { postgresql: 'INSERT INTO items (id) VALUES ($1)', mariadb: 'INSERT INTO items (id) VALUES (?)' };
 
@@ -56,25 +56,42 @@ const stacks = {
 };
 
 const options = { stacks: Object.keys(stacks).join(), rounds: '40', scopes: '100000' };
-const { values } = parseArgs({ options: Object.fromEntries(Object.entries(options).map(([name, value]) => [name, { type: 'string', default: value }])) });
+const { values } = parseArgs({
+  options: Object.fromEntries(
+    Object.entries(options).map(([name, value]) => [name, { type: 'string', default: value }]),
+  ),
+});
 if (process.send === undefined) await main();
 else process.send(await measure((await once(process, 'message'))[0]), () => process.exit());
 
 async function main() {
   const names = values.stacks.split(',');
   if (!names.every((name) => name in stacks)) refuse(`--stacks is '${values.stacks}'. Choose from ${options.stacks}.`);
-  for (const name of ['rounds', 'scopes']) if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
+  for (const name of ['rounds', 'scopes'])
+    if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
   const ask = await startKeeper();
   let isWithinLimits = true;
   for (const [at, name] of names.entries()) {
     const url = await ask(stacks[name].engine === 'postgresql' ? 'postgres' : 'mariadb');
-    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2), { execArgv: [...process.execArgv, '--expose-gc'] });
+    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2), {
+      execArgv: [...process.execArgv, '--expose-gc'],
+    });
     child.on('exit', (code) => code !== 0 && process.exit(2));
     child.send({ name, url, hasMemoryRun: at === 0 });
-    const [{ byHandMs, scope, dualPublish, pool, heapsMb }] = await once(child, 'message');
-    console.log(`${name}: by hand ${byHandMs.toFixed(2)} ms; scope ${scope.toFixed(2)} times that, at dual-publish ${dualPublish.toFixed(2)}; joined pool ${pool.toFixed(3)} times a plain one`);
-    if (heapsMb.length > 0) console.log(`  heap after each tenth of ${values.scopes} scopes: ${heapsMb.map((each) => each.toFixed(1)).join(', ')} MB`);
-    isWithinLimits &&= scope <= limits.scope && pool <= limits.pool && !(heapsMb.at(-1) - heapsMb[0] > limits.growthMb);
+    const [{ byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits }] = await once(child, 'message');
+    console.log(
+      `${name}: by hand ${byHandMs.toFixed(2)} ms; scope ${scope.toFixed(2)} times that, at dual-publish ${dualPublish.toFixed(2)}; quiet scope at dual-publish ${quiet.toFixed(2)}; joined pool ${pool.toFixed(3)} times a plain one`,
+    );
+    if (heapsMb.length > 0)
+      console.log(
+        `  heap after each tenth of ${values.scopes} scopes: ${heapsMb.map((each) => each.toFixed(1)).join(', ')} MB; ${earlyCommits} committed early`,
+      );
+    isWithinLimits &&=
+      scope <= limits.scope &&
+      quiet <= limits.quiet &&
+      earlyCommits < (limits.earlyShare * Number(values.scopes)) / 2 &&
+      pool <= limits.pool &&
+      !(heapsMb.at(-1) - heapsMb[0] > limits.growthMb);
   }
   process.exit(isWithinLimits ? 0 : 1);
 }
@@ -87,32 +104,55 @@ async function measure({ name, url, hasMemoryRun }) {
   const database = await createDatabase(engine, url);
   const [plain, db] = [open(runtime.load, database.url), runtime.join(open(runtime.load, database.url))];
   const { insertRows } = runtime.load('./rows.js');
-  const message = (id) => ({ id, payload: JSON.stringify({ eventId: id }), delivery: { destination: 'items', encoding: 'json' } });
-  const bus = { transport: 'bench', read: ({ args }, newId) => ({ messages: [message(newId())], args, result: undefined }) };
+  const message = (id) => ({
+    id,
+    payload: JSON.stringify({ eventId: id }),
+    delivery: { destination: 'items', encoding: 'json' },
+  });
+  const bus = {
+    transport: 'bench',
+    read: ({ args }, newId) => ({ messages: [message(newId())], args, result: undefined }),
+  };
   const events = [{ type: 'item.added', transport: 'bench', destinations: ['items'] }];
   const scopeAt = (stage) => () =>
     runtime.withOutbox({ stage, events }, async () => {
       await write(db);
       runtime.capture(bus, { send: () => undefined }).send();
     });
+  const quietBus = { ...bus, read: (call, newId) => ({ ...bus.read(call, newId), result: Promise.resolve() }) };
+  const quietScope = () =>
+    runtime.withOutbox({ stage: 'dual-publish', events, quiet: true }, async () => {
+      await write(db);
+      await runtime.capture(quietBus, { send: () => Promise.resolve() }).send();
+    });
   const byHand = () =>
     transact(plain, async (transaction) => {
       await write(transaction);
       const { id, payload, delivery } = message(randomUUID());
-      await insertRows(transaction, [{ id, aggregateType: 'item', aggregateId: id, type: 'item.added', payload, delivery: JSON.stringify(delivery) }]);
+      await insertRows(transaction, [
+        { id, aggregateType: 'item', aggregateId: id, type: 'item.added', payload, delivery: JSON.stringify(delivery) },
+      ]);
     });
   const compare = (calls) => timeInTurns(calls, runtime.flushSendNotes);
   await database.reset();
   // One scope turns AsyncLocalStorage on. The pools are compared while each still has one connection.
   await scopeAt('outbox-only')();
   const [, pool] = await compare([() => read(plain), () => read(db)]);
-  const [byHandMs, scope, dualPublish] = await compare([byHand, scopeAt('outbox-only'), scopeAt('dual-publish')]);
+  const [byHandMs, scope, dualPublish, quiet] = await compare([
+    byHand,
+    scopeAt('outbox-only'),
+    scopeAt('dual-publish'),
+    quietScope,
+  ]);
   const heapsMb = [];
+  // Every other scope is quiet.
   for (let part = 0; hasMemoryRun && part < 10; part += 1) {
     let left = Number(values.scopes) / 10;
-    await Promise.all(Array.from({ length: 8 }, async () => {
-      while ((left -= 1) >= 0) await scopeAt('dual-publish')();
-    }));
+    await Promise.all(
+      Array.from({ length: 8 }, async () => {
+        while ((left -= 1) >= 0) await (left % 2 === 0 ? quietScope : scopeAt('dual-publish'))();
+      }),
+    );
     await runtime.flushSendNotes();
     globalThis.gc();
     heapsMb.push(process.memoryUsage().heapUsed / 2 ** 20);
@@ -120,7 +160,11 @@ async function measure({ name, url, hasMemoryRun }) {
   await Promise.all([close(plain), close(db)]);
   await database.drop();
   rmSync(runtime.folder, { recursive: true });
-  return { byHandMs, scope, dualPublish, pool, heapsMb };
+  const earlyCommits = Array.from(runtime.scopeMetrics().matchAll(/^outbox_early_commits_total.* (\d+)$/gm)).reduce(
+    (sum, [, count]) => sum + Number(count),
+    0,
+  );
+  return { byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits };
 }
 
 /** Lets the calls take turns, so that all meet the same noise. Returns the median time of the first, and the median ratio of each other to it. */

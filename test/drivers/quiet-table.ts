@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { isLong } from '../repetitions.js';
 import { countOf } from './join-table.js';
 import { joined, placeRuntime } from './runtime.js';
 import { createDatabase, type Engine } from './server.js';
@@ -29,7 +30,7 @@ export function describeQuiet(
 ) {
   describe.skipIf(!server.available)(`a quiet scope with ${stack.name} on ${engine}`, { timeout: 60_000 }, () => {
     const isPostgres = engine === 'postgresql';
-    let runtime, database, queries, second, sent, onSend, metrics, limits;
+    let runtime, database, queries, sent, onSend, metrics, limits;
     const client = {
       async send(id) {
         await onSend(id);
@@ -54,6 +55,12 @@ export function describeQuiet(
     const state = async () => ({ items: await items(), stored: await stored(), sent: [...sent] });
     const earlyCommits = (reason = '') =>
       countOf(runtime, 'early_commits', reason) - countOf({ scopeMetrics: () => metrics }, 'early_commits', reason);
+    const withoutOutbox = async (work) => {
+      if (engine !== 'mongodb') return database.withoutOutbox(work);
+      const validate = (validator) => database.collection('outbox').db.command({ collMod: 'outbox', validator });
+      await validate({ attempts: { $lt: 0 } });
+      return work().finally(() => validate({}));
+    };
     const reset = async () => {
       await runtime.flushSendNotes();
       await database.reset();
@@ -64,11 +71,10 @@ export function describeQuiet(
       runtime = joined(placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.name === 'typeorm-0.2'));
       limits = { ...runtime.limits };
       database = await createDatabase(engine, server.url);
-      second = await stack.connect(runtime, database);
       queries = await stack.connect(runtime, database);
     });
     afterAll(async () => {
-      await Promise.all([queries.close(), second.close()]);
+      await queries.close();
       await database.drop();
       rmSync(runtime.folder, { recursive: true });
     });
@@ -101,7 +107,7 @@ export function describeQuiet(
 
     it('holds back all writes on PostgreSQL, and elsewhere the last', async () => {
       await scope(async () => {
-        for (const id of ['a', 'b', 'c']) await queries.insert(id);
+        for (const id of ['a', 'b', 'c']) await (queries.save ?? queries.insert)(id);
         expect(await items()).toEqual(isPostgres ? [] : ['a', 'b']);
         await publish('c');
       });
@@ -201,6 +207,8 @@ export function describeQuiet(
     });
 
     it('lets two writers in opposite order both end as they would without a scope', async () => {
+      const second = await stack.connect(runtime, database);
+      onTestFinished(() => Promise.resolve(second.close()).then(ignore));
       let arrived = 0;
       const write = ({ insert }, own, other) =>
         scope(async () => {
@@ -249,6 +257,21 @@ export function describeQuiet(
       expect(earlyCommits()).toBe(0);
     });
 
+    it.runIf(isLong())('commits fewer than 1 in 1,000 scopes early under load', async () => {
+      let left = 2_000;
+      const work = (id) => async () => [
+        await (queries.save ?? queries.insert)(id),
+        await queries.count(),
+        await publish(id),
+      ];
+      const caller = async () => {
+        while (left > 0) await scope(work(`item ${(left -= 1)}`), { idleMs: undefined });
+      };
+      await Promise.all(Array.from({ length: 20 }, caller));
+      expect(sent).toHaveLength(2_000);
+      expect(earlyCommits()).toBeLessThan(2);
+    });
+
     it('withdraws the row of a failed send before the code gets the error, if it is told to', async () => {
       onSend = () => Promise.reject(failure);
       const work = (id) => async () => {
@@ -269,7 +292,7 @@ export function describeQuiet(
     it('keeps the writes and sends at either stage if the row cannot be stored', async () => {
       vi.spyOn(console, 'error').mockImplementation(ignore);
       const before = countOf(runtime, 'unstored_messages', 'store-failed');
-      await database.withoutOutbox(async () => {
+      await withoutOutbox(async () => {
         await scope(async () => [await queries.insert('a'), await publish('a')]);
         await scope(async () => [await transaction((insert) => insert('b')), await publish('b')], {
           stage: 'outbox-only',
@@ -277,6 +300,17 @@ export function describeQuiet(
       });
       expect(await state()).toEqual({ items: ['a', 'b'], stored: [], sent: ['a', 'b'] });
       expect(countOf(runtime, 'unstored_messages', 'store-failed')).toBe(before + 2);
+    });
+
+    it.skipIf(engine === 'mongodb')('leaves neither write nor message, and fails, if its connection dies', async () => {
+      for (const method of ['error', 'log'] as const) vi.spyOn(console, method).mockImplementation(ignore);
+      const work = async () => {
+        await queries.insert('a');
+        await database.disconnectOthers();
+        await publish('a').catch(ignore);
+      };
+      await expect(scope(work)).rejects.toThrow();
+      expect(await state()).toEqual(nothing);
     });
   });
 }

@@ -15,6 +15,8 @@ export interface Unmanaged {
 /** Queries as the rewrite leaves them, on a pool of ONE connection: a query that misses the transaction stalls. */
 export interface Queries {
   readonly insert: Insert;
+  /** Like `insert`, through the ORM's unit of work. */
+  readonly save?: Insert;
   count(): Promise<number>;
   transaction?(work: (insert: Insert) => Promise<unknown>): PromiseLike<unknown>;
   /** On MongoDB, a transaction of the application's own. */

@@ -1,3 +1,5 @@
+import { describe, expect, it } from 'vitest';
+import { failure, ignore, times, useJoinedPool } from '../drivers/joined-kit.js';
 import { describeQuiet } from '../drivers/quiet-table.js';
 import { drizzle } from '../drivers/stacks/drizzle.js';
 import { knex } from '../drivers/stacks/knex.js';
@@ -29,3 +31,120 @@ for (const stack of [mysql2, typeorm(), ...prismas, ...repetitions(...builders)]
   describeQuiet(stack, 'mariadb', mariadb);
 for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
   describeQuiet(stack, 'mongodb', mongo);
+
+const quiet = { quiet: true, idleMs: Infinity };
+
+describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
+  const kit = useJoinedPool(
+    { orm: 'mongodb', engine: 'mongodb', url: mongo.url, tool: 'mongodb-6' },
+    async ({ runtime, database }) => {
+      const db = await runtime.join(new (runtime.load('mongodb').MongoClient)(database.url)).connect();
+      return { db, close: () => db.close() };
+    },
+  );
+  const items = () => kit.db.db().collection('items');
+  const addOne = (options = {}) => items().updateOne({ _id: 'seed' }, { $inc: { amount: 1 } }, options);
+
+  it('lets writers of one document take turns, in transactions of their own too', async () => {
+    const inSession = () => kit.db.withSession((session) => session.withTransaction(() => addOne({ session })));
+    await times(6, (at) => kit.scope(() => (at < 3 ? addOne() : inSession()).then(() => kit.publish(at)), quiet));
+    expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 0]);
+  });
+
+  it('keeps a write when a read fails, and the first documents of a failed insertMany', async () => {
+    await kit.scope(async () => {
+      await items().insertOne({ _id: 'a' });
+      await expect(items().findOne({ $unknown: 1 })).rejects.toMatchObject({ code: 2 });
+      await expect(items().insertMany([{ _id: 'b' }, { _id: 'seed' }])).rejects.toMatchObject({ code: 11000 });
+    }, quiet);
+    expect((await kit.state()).items).toEqual(['a', 'b']);
+  });
+
+  it('commits before a cursor only if that could miss the write', async () => {
+    await kit.scope(async () => {
+      await items().insertOne({ _id: 'a' });
+      await kit.database.collection('parts').insertOne({ _id: 'new' });
+      expect(await kit.db.db().collection('parts').find().toArray()).toEqual([{ _id: 'new' }]);
+      expect((await kit.state()).items).toEqual([]);
+      const ids = [];
+      for await (const { _id } of items().find().sort('_id').batchSize(1)) ids.push(_id);
+      expect(ids).toEqual(['a', 'seed']);
+    }, quiet);
+  });
+
+  it('runs two transactions on one session, each with its own reads and its own end', async () => {
+    await kit.scope(async () => {
+      const session = kit.db.startSession();
+      for (const [_id, end] of [
+        ['a', 'commitTransaction'],
+        ['x', 'abortTransaction'],
+      ]) {
+        session.startTransaction();
+        await items().insertOne({ _id }, { session });
+        expect(await items().find({ _id }, { session }).toArray()).toEqual([{ _id }]);
+        await session[end]();
+      }
+      await session.endSession();
+      kit.publish('a');
+    }, quiet);
+    await kit.expectOnly('a');
+  });
+});
+
+describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
+  const kit = useJoinedPool({ orm: 'mysql2', engine: 'mariadb', url: mariadb.url }, ({ runtime, database }) => {
+    const db = runtime.join(runtime.load('mysql2/promise').createPool({ uri: database.url, connectionLimit: 1 }));
+    return { db, close: () => db.end() };
+  });
+  const amount = async (db = kit.db) => (await db.query("SELECT amount FROM items WHERE id = 'seed'"))[0][0].amount;
+  const addOne = () => kit.database.query("UPDATE items SET amount = amount + 1 WHERE id = 'seed'");
+
+  it("reads what others have committed, except in the code's own transaction", async () => {
+    await kit.scope(async () => {
+      await kit.db.query("INSERT INTO items (id) VALUES ('a')");
+      expect([await amount(), await addOne().then(() => amount())]).toEqual([1, 2]);
+      const own = await kit.db.getConnection();
+      await own.beginTransaction();
+      await own.query("INSERT INTO items (id) VALUES ('b')");
+      expect([await amount(own), await addOne().then(() => amount(own))]).toEqual([2, 2]);
+      await own.commit().finally(() => own.release());
+      expect(await amount()).toBe(3);
+    }, quiet);
+  });
+
+  it('does not commit a transaction that a test has begun on the pool', async () => {
+    await kit.db.query('BEGIN');
+    await kit.scope(() => kit.db.query("INSERT INTO items (id) VALUES ('a')").then(() => kit.publish('a')), quiet);
+    await kit.scope(async () => kit.publish('b'), quiet);
+    await kit.runtime.flushSendNotes();
+    await kit.db.query('ROLLBACK');
+    expect(await kit.state()).toEqual({ items: [], stored: [], sent: ['a', 'b'] });
+  });
+});
+
+describe.skipIf(!postgres.available)('a quiet scope with a subscriber of TypeORM', () => {
+  const kit = useJoinedPool(
+    { orm: 'typeorm', engine: 'postgresql', url: postgres.url },
+    async ({ runtime, database }) => {
+      const { DataSource, EntitySchema } = runtime.load('typeorm');
+      const item = new EntitySchema({
+        name: 'Item',
+        tableName: 'items',
+        columns: { id: { type: String, primary: true } },
+      });
+      const db = await runtime
+        .join(new DataSource({ type: 'postgres', url: database.url, entities: [item] }))
+        .initialize();
+      db.subscribers.push({ afterInsert: ({ entity }) => (entity.id === 'x' ? Promise.reject(failure) : undefined) });
+      return { db, close: () => db.destroy() };
+    },
+  );
+
+  it('lets it roll back its save, and no other', async () => {
+    await kit.scope(async () => {
+      for (const id of ['a', 'x']) await kit.db.getRepository('Item').save({ id }).catch(ignore);
+      kit.publish('a');
+    }, quiet);
+    await kit.expectOnly('a');
+  });
+});

@@ -3,6 +3,7 @@ import { activate } from './pool/activate.js';
 import { client, joinDriverPool } from './pool/client.js';
 import { isWriting } from './pool/joined-scope.js';
 import { isJoinable, joined, requireMember } from './pool/pool.js';
+import { joinSaves } from './pool/typeorm-saves.js';
 import { joins } from './scope.js';
 
 interface Driver {
@@ -32,6 +33,7 @@ export function joinPool<DataSource>(dataSource: DataSource): DataSource {
   };
   driver.obtainSlaveConnection = () => (isWriting() ? driver.obtainMasterConnection() : replica());
   joined.add(driver);
+  joinSaves(dataSource);
   activate();
   // The rows are stored below TypeORM, so a relay in this process hears of them from here.
   const wakeOthers = joins.afterStore?.bind(joins);

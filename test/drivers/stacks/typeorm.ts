@@ -45,6 +45,7 @@ export function typeorm(name = 'typeorm'): Stack {
       };
       return {
         insert: (id) => enlist(items).insert({ id }),
+        save: (id) => enlist(items).save({ id }),
         count: () => enlist(items).count(),
         transaction: (work) => enlist(source).transaction((manager) => work((id) => manager.insert(Item, { id }))),
         async begin() {

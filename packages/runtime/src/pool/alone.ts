@@ -28,7 +28,7 @@ export function notesIn(pool: Pool, mayGather = false): (ids: readonly string[])
 /** Only on MySQL does a note take two statements. */
 async function runAlone(pool: Pool, work: Work): Promise<void> {
   const connection = await pool.acquire();
-  const needsTransaction = pool.dialect === 'mysql';
+  const needsTransaction = pool.dialect === 'mysql' && connection.resumeTransaction?.() !== true;
   let isBroken = true;
   try {
     if (needsTransaction) await connection.begin(true);

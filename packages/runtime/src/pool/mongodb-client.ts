@@ -5,19 +5,18 @@ import { processWide } from '../process-wide.js';
 import { currentTrace, inTrace, noteStatement } from '../scope-trace.js';
 import { maskIds } from '../scope-trace-text.js';
 import { activate } from './activate.js';
+import { notePool } from './alone.js';
 import { currentScope } from './joined-scope.js';
+import { twinOf, watchSessions, written } from './mongodb-twin.js';
+import type { SessionConnection, Twin } from './mongodb-twin.js';
 import { OuterTransaction } from './outer-transaction.js';
 import { ignore, joined, requireMember } from './pool.js';
-import type { Connection, Pool, PoolScope, Statement } from './pool.js';
+import type { Pool, PoolScope, Statement } from './pool.js';
 
 type Method = (...args: unknown[]) => unknown;
 
 interface Client {
   startSession(): Transaction;
-}
-
-interface SessionConnection extends Connection {
-  readonly handle: Transaction;
 }
 
 /** The position of the options argument of each method of a collection. */
@@ -56,6 +55,9 @@ const optionsIndexOf = (name: string): number =>
 const cursorReads = ['toArray', 'next', 'tryNext', 'hasNext'];
 const reads = /^(?:find|findOne|count|countDocuments|distinct|aggregate)$/;
 
+/** In place of a name, for a bulk of the client or of a builder. */
+const anyCollection = '$any';
+
 /** A transaction has its own concerns. */
 const inTransaction: object = { readConcern: undefined, writeConcern: undefined };
 
@@ -83,6 +85,7 @@ export function joinClients(
   activate(transact);
   if (joined.has(collection)) return;
   joined.add(collection);
+  watchSessions(client);
   for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
   const isVersion3 = hasMethod(collection, 'findAndModify');
   for (const name of Object.keys(olderIndexes)) if (hasMethod(collection, name)) joinMethod(collection, name, clientOf);
@@ -136,13 +139,20 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
 
   function send(this: object, args: unknown[]): unknown {
     const scope = currentScope();
-    const pool = scope === null ? null : poolOf(findClient(this));
-    if (scope === null || pool === null) return original.apply(this, args);
-    return route({ scope, pool, name, args }, (given) => {
+    const pool = poolOf(findClient(this));
+    if (pool === null) return original.apply(this, args);
+    notePool(pool, 'used');
+    const call = { pool, name, args, collection: String(propertyOf(this, 'collectionName') ?? anyCollection) };
+    const own = transactionOf(call);
+    const twin = own === null ? null : twinOf(own, pool);
+    if (scope === null && twin === null) return original.apply(this, args);
+    const sendWith = (given: unknown[]): unknown => {
       // MongoDB does not allow `count` in a transaction.
       const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
       return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
-    });
+    };
+    if (twin !== null) return runOnTwin(twin, call, sendWith);
+    return scope === null ? undefined : route({ ...call, scope }, sendWith);
   }
 }
 
@@ -198,14 +208,21 @@ function poolOf(given: unknown): Pool<SessionConnection> | null {
 }
 
 function connect(client: Client): SessionConnection {
-  const session = client.startSession();
+  let session = client.startSession();
+  const release = (): void => void Promise.resolve(session.endSession()).catch(ignore);
   const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
   return {
-    handle: session,
+    get handle() {
+      return session;
+    },
+    adopt(given) {
+      release();
+      session = given;
+    },
     begin: () => Promise.resolve(session.startTransaction(options)),
     commit: () => session.commitTransaction(),
     rollBack: () => session.abortTransaction(),
-    release: (): void => void Promise.resolve(session.endSession()).catch(ignore),
+    release,
   };
 }
 
@@ -214,21 +231,90 @@ interface Call {
   readonly pool: Pool<SessionConnection>;
   readonly name: string;
   readonly args: readonly unknown[];
+  readonly collection: string;
+}
+
+/** Returns the session of a call if that has a transaction. */
+function transactionOf({ name, args }: Omit<Call, 'scope'>): Transaction | null {
+  const given = propertyOf(args[optionsIndexOf(name)], 'session') as Transaction | undefined;
+  return hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
+}
+
+/** Runs a command of a transaction that the work of a quiet scope has started. */
+function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]) => unknown): unknown {
+  const { pool, name, args, collection } = call;
+  const callback = args[args.length - 1];
+  if (typeof callback === 'function')
+    return callBack(runOnTwin(twin, { ...call, args: args.slice(0, -1) }, send), callback as Method);
+  const outer = outerOf(twin.session, pool);
+  const sendOn = (session: Transaction): unknown => send(withOptions(args, optionsIndexOf(name), { session }));
+  const run = async (kind: 'read' | 'write', command: () => unknown): Promise<unknown> => {
+    await twin.begun;
+    await currentScope()?.meet({ kind }, pool, outer);
+    return twin.run(outer, command);
+  };
+  if (name === 'find' || name === 'aggregate') return aroundReads(sendOn(twin.session), (read) => run('read', read));
+  if (!reads.test(name)) twin.noteWrite(collection, sendOn);
+  return run(reads.test(name) ? 'read' : 'write', () => sendOn(twin.session));
+}
+
+/** Passes each read of a cursor through `around`. */
+function aroundReads(given: unknown, around: (read: () => unknown) => unknown): unknown {
+  const cursor = given as Record<string, Method>;
+  for (const name of cursorReads) {
+    const original = cursor[name]?.bind(cursor);
+    if (original === undefined) continue;
+    cursor[name] = (callback) =>
+      typeof callback === 'function' ? callBack(around(original), callback as Method) : around(original);
+  }
+  return cursor;
+}
+
+/** Whether a read could miss the write that a quiet scope has not committed. A pipeline can read any collection. */
+function isAffected({ scope, name, collection }: Call): boolean {
+  const names = written.get(scope) ?? new Set([anyCollection]);
+  return name === 'aggregate' || names.has(collection) || names.has(anyCollection);
+}
+
+/** A cursor dies with its transaction, which may commit at any time. So it gets none, and the write commits if it could miss that. */
+function openQuietCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, args } = call;
+  // Before version 6, `stream` and `forEach` bypass the methods that are replaced here.
+  if (isAffected(call)) void scope.stepAside('session');
+  return aroundReads(send([...args]), (read) => {
+    if (!scope.hasBegun || currentScope() !== scope) return read();
+    return isAffected(call) ? scope.stepAside('session').then(read) : runInScope(call, unaffected, () => read());
+  });
+}
+
+const unaffected: Statement = { kind: 'read', isUnaffected: true };
+
+function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
+  const { scope, name, args, collection } = call;
+  const isRead = reads.test(name);
+  if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
+  // A builder cannot be executed a second time, as a write is after a conflict.
+  const statement: Statement = name.startsWith('execute') ? { kind: 'apart' } : { kind: isRead ? 'read' : 'write' };
+  return runInScope(call, statement, (session) => {
+    if (!isRead) written.set(scope, new Set([collection]));
+    return send(session === null ? [...args] : withSession(call, session));
+  });
 }
 
 function route(call: Call, send: (args: unknown[]) => unknown): unknown {
   const { scope, pool, name, args } = call;
   const callback = args[args.length - 1];
   const isCursor = name === 'find' || name === 'aggregate';
-  const given = propertyOf(args[optionsIndexOf(name)], 'session') as Transaction | undefined;
-  const own = hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
+  const given = propertyOf(args[optionsIndexOf(name)], 'session');
+  const own = transactionOf(call);
   // Only the driver has implicit sessions: one of its methods is calling another.
   if (propertyOf(given, 'explicit') === false || (isCursor && own !== null)) return send([...args]);
   if (typeof callback === 'function')
     return callBack(route({ ...call, args: args.slice(0, -1) }, send), callback as Method);
-  if (isCursor) return openCursor(call, send);
+  if (isCursor) return scope.isQuiet ? openQuietCursor(call, send) : openCursor(call, send);
   const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
   if (own !== null) return scope.meet(statement, pool, outerOf(own, pool)).then(() => send([...args]));
+  if (scope.isQuiet) return runQuietly(call, send);
   return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
 }
 

@@ -26,6 +26,10 @@ export class OuterTransaction {
     this.handle = handle;
   }
 
+  get hasFollowers(): boolean {
+    return this.log.entries.length > 0;
+  }
+
   follow(follower: Follower): void {
     this.log.entries.push(follower);
   }

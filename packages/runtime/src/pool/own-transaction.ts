@@ -1,3 +1,4 @@
+import { isConflict } from '../conflicts.js';
 import type { QuietMessage } from '../scope-quiet.js';
 import { OuterTransaction } from './outer-transaction.js';
 import type { Connection, Send, Statement } from './pool.js';
@@ -22,7 +23,9 @@ export class OwnTransaction<Real extends Connection> {
   hasForeignWrite = false;
   /** It has left something in the session, or another scope waits for its commit. */
   needsRealCommit = false;
-  hasFailed = false;
+  /** The database has ended it after an error. MySQL does so only after a deadlock. */
+  isAborted = false;
+  private hasFailed = false;
   private hasRead = false;
   private modes: string;
 
@@ -68,12 +71,13 @@ export class OwnTransaction<Real extends Connection> {
       const connection = await shared.connect();
       const result = await this.outer.run(statement, () => send(connection));
       if (kind === 'level') this.modes += ` ${modes}`;
-      if (kind === 'rollBackTo') this.hasFailed = false;
+      if (kind === 'rollBackTo') [this.hasFailed, this.isAborted] = [false, false];
       if (isWrite(statement)) this.writes.push(send);
       this.hasRead ||= kind === 'read' || statement.isCall === true;
       return result;
     } catch (error) {
       this.hasFailed = true;
+      this.isAborted ||= shared.pool.dialect !== 'mysql' || isConflict(error);
       throw error;
     }
   }

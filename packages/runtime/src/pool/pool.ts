@@ -24,6 +24,8 @@ export interface Connection {
   commit(): Promise<unknown>;
   rollBack(): Promise<unknown>;
   release(isBroken: boolean): void;
+  /** Returns true, and follows it from now on, if an earlier borrower has left a transaction open, as tests do that roll back. */
+  resumeTransaction?(): boolean;
   /** Missing for MongoDB. */
   readonly sql?: Sql;
 }
@@ -100,6 +102,8 @@ export interface Statement {
   readonly callsBuiltIns?: boolean;
   /** True if it returns or compares PostgreSQL's `now()`, which is the start of the transaction. */
   readonly readsClock?: boolean;
+  /** On MongoDB: a read of a collection that a quiet scope has not written. It runs without the transaction. */
+  readonly isUnaffected?: boolean;
 }
 
 /** Sends a statement of the application. */

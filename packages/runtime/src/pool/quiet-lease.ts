@@ -21,7 +21,7 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
   commit(reason: EarlyReason | null): Promise<void>;
   /** Called in a turn. Resolves to false if the transaction was rolled back. */
   endOwn(own: OwnTransaction<Real>, kind: 'commit' | 'rollBack'): Promise<boolean>;
-  noteStatement(lease: object, statement: Statement): void;
+  noteStatement(statement: Statement): void;
   /** Called when a lease no longer uses the shared connection. */
   takeBack(lease: object): void;
 }
@@ -71,7 +71,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   run<T>(statement: Statement, send: Send<Real, T>): Promise<T | Answer> {
     if (statement.kind === 'cancel') return this.runBeside(send);
     const guest = this.lender.findGuest();
-    if (this.apart === null) this.lender.noteStatement(this, statement);
+    if (this.apart === null) this.lender.noteStatement(statement);
     const dispatch = (): Promise<T | Answer> => this.dispatch(statement, send, guest);
     const result = (this.running += 1) === 1 ? dispatch() : this.last.then(dispatch);
     const done = (): number => (this.running -= 1);
@@ -110,7 +110,8 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     const { lender, shared } = this;
     const { kind, modes = '' } = statement;
     if (lender.own !== null) return leaves;
-    const reason = isGuest || !lender.isOpen ? 'connection' : this.reasonToLeave(statement);
+    const isForeign = isGuest || !lender.isOpen || (await shared.connect()).resumeTransaction?.() === true;
+    const reason = isForeign ? 'connection' : this.reasonToLeave(statement);
     if (reason !== null) {
       await lender.commit(lender.isOpen ? reason : null);
       if (!this.isShutOut) this.apart = shared.take(this.settings);

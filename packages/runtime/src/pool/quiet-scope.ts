@@ -5,7 +5,7 @@ import type { Quiet, QuietMessage } from '../scope-quiet.js';
 import { reportQuietCommit, reportStoreFailure } from '../scope-reports.js';
 import type { EarlyReason } from '../scope-reports.js';
 import { traceEarlyCommit } from '../scope-trace.js';
-import { nameOf, openFrame, outside, rowsOf } from '../scope.js';
+import { frames, nameOf, openFrame, outside, rowsOf } from '../scope.js';
 import type { Frame, Scope } from '../scope.js';
 import { endsInTime, findProcessPool, notesIn, runAloneInTime } from './alone.js';
 import type { Work } from './alone.js';
@@ -90,6 +90,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
       this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
         commit: (reason) => this.commit(reason),
+        onAutocommit: () => (this.hasWrittenApart = true),
         onLoss: (error) => this.onLoss(error),
       });
     const { shared } = this.transaction;
@@ -102,10 +103,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return { lease, shared } as unknown as Borrowed<Real>;
   }
 
-  noteStatement(lease: object, statement: Statement): void {
+  noteStatement(statement: Statement): void {
     if (statement.kind === 'begin') this.isParallel ||= this.leases.size > 1;
     if (this.transaction !== null) this.notePool(statement, this.transaction.shared.pool);
-    if (isWrite(statement) && this.own?.holder !== lease) this.outer.note(statement, null, true);
+    if (!isWrite(statement)) return;
+    this.outer.note(statement, null, true);
+    this.hasWrittenApart = false;
   }
 
   private notePool(statement: Statement, pool: Pool): void {
@@ -137,6 +140,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   waitForSends(statement: Statement): Promise<void> | null {
+    // A send runs outside the scope, and may itself use a connection of the work.
+    if (frames.getStore()?.scope !== this.scope) return null;
     const isFlushPoint = isWrite(statement) || statement.kind === 'begin';
     if (isFlushPoint && this.waiting.length > 0) this.requestCommit();
     if (this.committing === null && this.sends.made === null && !this.sends.hasFailure) return null;
@@ -159,16 +164,15 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.committing !== null || this.sends.made !== null) await endsInTime(this.settle());
     if (isWrite(statement)) this.sends.throwFailure();
     const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
-    if (!isEnd && isRelated) await this.stepAside('connection');
+    if (!isEnd && isRelated) await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? null : 'connection');
     await this.outer.idle;
     this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
     this.notePool(statement, pool);
-    if (!isWrite(statement)) return;
-    this.hasWrittenApart = true;
-    if (this.own !== null) this.own.hasForeignWrite = true;
+    this.hasWrittenApart ||= isWrite(statement) || statement.reason === 'statement';
+    if (isWrite(statement) && this.own !== null) this.own.hasForeignWrite = true;
   }
 
-  async stepAside(reason: EarlyReason): Promise<void> {
+  async stepAside(reason: EarlyReason | null): Promise<void> {
     if (this.hasBegun) await Promise.race([this.nextCommit(), this.commitInTurn(reason)]);
   }
 
@@ -266,7 +270,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
     const pool = (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.pool ?? findProcessPool();
-    if (this.hasWrittenApart && outer === null && !this.hasBegun) this.reportEarly('connection');
+    if ((this.hasWrittenApart || this.own !== null) && outer === null && !this.hasBegun) this.reportEarly('connection');
     this.hasWrittenApart = false;
     this.pool ??= pool;
     const failure = await this.runAndCommit((handle) => insertRows(handle, rows), outer);
@@ -313,7 +317,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
     try {
       // After an error, PostgreSQL answers COMMIT with a rollback.
-      if (kind === 'rollBack' || (own.hasFailed && shared.pool.dialect === 'postgresql')) {
+      if (kind === 'rollBack' || (own.isAborted && shared.pool.dialect === 'postgresql')) {
         await rollBack();
         return false;
       }
@@ -332,8 +336,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Where it can, it leaves the transaction open for a message that follows. */
   private async commitOwn(own: OwnTransaction<Connection>, transaction: QuietTransaction<Connection>): Promise<void> {
     const { shared } = transaction;
-    // After an error, MySQL and MongoDB may have ended the transaction.
-    if (own.writes.length === 0 || own.hasFailed) return shared.commit();
+    if (own.writes.length === 0 || own.isAborted) return shared.commit();
     await shared.restoreSettings(own.settings);
     if (own.canWait) return transaction.adopt(own);
     const rows = own.messages.flatMap(rowsOf);
@@ -350,6 +353,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   async commitSoFar(): Promise<void> {
     if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn(null);
+    await this.finishSends();
+  }
+
+  private async finishSends(): Promise<void> {
     await this.outer.idle;
     await this.settle();
     if (this.loss !== null) throw this.loss.error;
@@ -359,7 +366,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   async endLevel(mustCommit: boolean): Promise<void> {
     if (!mustCommit && this.waiting.length === 0) return this.settle().then(() => this.sends.throwFailure());
     if (this.own?.holder === null && this.turns.isFree) this.onFree();
-    await this.commitSoFar();
+    // The caller does not wait for a statement that the work has not awaited.
+    if (this.isUncommitted) await this.commitInTurn(null);
+    else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn(null);
+    await this.finishSends();
     // A pool hands out a free connection for the note on the next tick, and none once the caller has closed it.
     if (this.sends.hasNoted) await new Promise<void>((resolve) => process.nextTick(resolve));
   }

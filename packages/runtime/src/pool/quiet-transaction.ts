@@ -1,4 +1,5 @@
 import { hasCode, isConflict, repeat } from '../conflicts.js';
+import { propertyOf } from '../driver-types.js';
 import type { EarlyReason } from '../scope-reports.js';
 import type { Work } from './alone.js';
 import { limits } from './pool.js';
@@ -9,6 +10,8 @@ import type { SharedConnection } from './shared-connection.js';
 export interface Committer {
   /** Stores the waiting messages and commits. Null is for a commit that the stated protection allows for. */
   commit(reason: EarlyReason | null): Promise<void>;
+  /** Called when a write has had to run without the transaction. */
+  onAutocommit(): void;
   /** Called when the database has lost writes that the code takes for committed. */
   onLoss(error: unknown): void;
 }
@@ -57,6 +60,7 @@ export class QuietTransaction<Real extends Connection> {
 
   /** Runs a statement that the legacy code would commit by itself. */
   async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
+    if (statement.isUnaffected === true) return send(await this.shared.connect());
     if (this.isOpen) await this.commitBefore(statement);
     const connection = await this.shared.connect();
     if (!this.isOpen) return isWrite(statement) ? this.runFirst(statement, connection, send) : send(connection);
@@ -104,9 +108,13 @@ export class QuietTransaction<Real extends Connection> {
       return await (dialect === 'mongodb' ? repeat(attempt, isConflict) : attempt());
     } catch (error) {
       // On its own, the statement has the error that the code knows, and `insertMany` keeps its first documents.
-      if (dialect === 'mongodb' || error instanceof Unkept || hasCode(error, needsAutocommit)) return send(connection);
-      throw error;
+      const isOfServer =
+        dialect === 'mongodb' && !/Network|ServerSelection|Timeout/.test(String(propertyOf(error, 'name')));
+      if (!isOfServer && !(error instanceof Unkept) && !hasCode(error, needsAutocommit)) throw error;
     }
+    const result = await send(connection);
+    this.scope.onAutocommit();
+    return result;
   }
 
   private async runAndKeep<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
@@ -209,10 +217,12 @@ export class QuietTransaction<Real extends Connection> {
   /** Runs statements of the outbox in a transaction without writes of the code. */
   async runAlone(work: Work): Promise<void> {
     const { shared } = this;
+    const connection = await shared.connect();
+    if (connection.resumeTransaction?.() === true) return work(connection.handle);
     await shared.begin();
     try {
       if (shared.pool.dialect === 'postgresql')
-        await (await shared.connect()).sql?.control([`SET LOCAL lock_timeout = ${limits.patienceMs}`]);
+        await connection.sql?.control([`SET LOCAL lock_timeout = ${limits.patienceMs}`]);
       await shared.commit(work);
     } catch (error) {
       await shared.rollBack();

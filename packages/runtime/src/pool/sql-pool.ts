@@ -136,6 +136,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
           throw new Error('The database has rolled the scope back after an error.');
       },
       rollBack: () => send('ROLLBACK'),
+      resumeTransaction: () => this.watches.get(raw)?.watch.resume() === true,
       release: listenForErrors(raw, (isBroken) => inTrace(undefined, () => this.source.release(raw, isBroken))),
       sql: {
         control: sendEach,
@@ -174,6 +175,8 @@ const mayBeControl = /^\s*(?:begin|start|commit|end|rollback|abort|--|\/\*)/i;
 /** Follows the transactions of a real connection, since a scope can write in one that its caller has opened. */
 export class Watch<Raw> {
   private isInTransaction = false;
+  /** Unlike `isInTransaction`, it outlasts a release. */
+  private hasSeenBegin = false;
   private outer: OuterTransaction | null = null;
   private last: Promise<unknown> = Promise.resolve();
   private running = 0;
@@ -189,6 +192,12 @@ export class Watch<Raw> {
   reset(isInTransaction = false): void {
     this.isInTransaction = isInTransaction;
     this.outer = null;
+  }
+
+  /** Returns true if the connection has come from the pool with a transaction open. */
+  resume(): boolean {
+    this.isInTransaction ||= this.hasSeenBegin;
+    return this.hasSeenBegin;
   }
 
   /** Returns true if no scope is concerned, so that the statement goes straight to the driver. */
@@ -225,8 +234,10 @@ export class Watch<Raw> {
     return result;
   }
 
-  private note({ kind }: Statement): void {
-    if (kind === 'begin' || kind === 'commit' || kind === 'rollBack') this.reset(kind === 'begin');
+  private note({ kind, isScript }: Statement): void {
+    const isControl = kind === 'begin' || kind === 'commit' || kind === 'rollBack';
+    if (isControl) this.reset(kind === 'begin');
+    if (isControl || isScript === true) this.hasSeenBegin = kind === 'begin';
   }
 }
 
