@@ -12,16 +12,16 @@ const sent = 'legacy publish: sent';
 type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>) => PromiseLike<unknown>;
 
 const batchSize = 500;
-/** After this many writes of notes within a second, a busy service gathers them for some milliseconds. */
-const busy = { writes: 20, gatherMs: 25 };
+/** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
+const busy = { sends: 50, gatherMs: 25 };
 const warningPauseMs = 60_000;
 
 /** The ids that wait, for each database whose notes are being written. */
 const queues = new Map<object, string[]>();
 const writers = processWide('noteWriters', new Set<Promise<void>>());
 let warnedAt = -Infinity;
-/** When the last writes began, oldest first. */
-const writtenAt: number[] = [];
+/** The times of the last sends, oldest first. */
+const notedAt: number[] = [];
 /** What ends each pause of a writer. */
 const pauses = processWide('notePauses', new Set<() => void>());
 
@@ -33,6 +33,7 @@ const noRequest = new AsyncResource('OutboxNotes');
  * database. A note that is lost has the relay deliver that event a second time.
  */
 export function noteSent(database: object, ids: readonly string[], transact: Transact, mayGather = false): void {
+  if (notedAt.push(performance.now()) > busy.sends) notedAt.shift();
   const queue = queues.get(database) ?? [];
   for (const id of ids) queue.push(id);
   if (queues.has(database) || queue.length === 0) return;
@@ -64,10 +65,9 @@ async function write(database: object, queue: string[], transact: Transact, mayG
   queues.delete(database);
 }
 
-/** Counts a write. A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
+/** A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
 function isBusy(): boolean {
-  const now = performance.now();
-  return writtenAt.push(now) > busy.writes && now - (writtenAt.shift() ?? 0) < 1_000;
+  return notedAt.length === busy.sends && performance.now() - (notedAt[0] ?? 0) < 1_000;
 }
 
 function pause(): Promise<void> {
