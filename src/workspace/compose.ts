@@ -1,4 +1,4 @@
-import { isInFolder, joinPath } from './paths.js';
+import { isInFolder, isOfTests, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
 /** Tells MariaDB from MySQL by the images in the Compose files nearest to a folder. Null if they have neither, or both. */
@@ -17,6 +17,24 @@ export function composedDatabase(workspace: Workspace, root: string): 'mysql' | 
     );
     if (image !== undefined && other === undefined) return image === 'mariadb' ? 'mariadb' : 'mysql';
     if (other !== undefined || folder === '.' || folder.startsWith('..')) return null;
+  }
+}
+
+const SERVER =
+  /^[^#\n]*?(?:\bimage\s*:\s*['"]?(?:[\w.-]+\/)*(postgres|postgis|mysql|mariadb)(?:ql)?(?![\w-])|\b(postgres|mysql|mariadb)(?:ql)?:\/\/)/gm;
+
+/** Returns the one SQL server that the images and addresses nearest to a folder name, in `.env` and YAML files. MariaDB counts as MySQL. */
+export function namedDatabase(workspace: Workspace, root: string): 'postgresql' | 'mysql' | null {
+  const files = workspace.files().filter((file) => /\.ya?ml$|(?:^|\/)\.env[\w.-]*$/.test(file) && !isOfTests(file));
+  for (let folder = root; ; folder = joinPath(folder, '..')) {
+    const [database, other] = new Set(
+      files
+        .filter((file) => isInFolder(file, folder))
+        .flatMap((file) => [...(workspace.read(file) ?? '').matchAll(SERVER)])
+        .map(([, image, scheme]) => ((image ?? scheme)?.startsWith('postg') === true ? 'postgresql' : 'mysql')),
+    );
+    if (database !== undefined) return other === undefined ? database : null;
+    if (folder === '.' || folder.startsWith('..')) return null;
   }
 }
 

@@ -31,10 +31,7 @@ export function detectOrm(
   { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>,
   dependencies: ReadonlySet<string>,
 ): OrmId | null {
-  const declared = ormIds.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
-  const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
-  // Knex often only runs the migrations of a service that queries through the driver.
-  const drivers = candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [];
+  const { candidates, drivers } = declaredOrms(dependencies);
   if (candidates.length + drivers.length < 2) return candidates[0] ?? null;
   const record = toObject(parseLooseJson(workspace.read(joinPath(outbox, '.generated.json')) ?? ''));
   const recorded = [...candidates, ...drivers].find((id) => id === record['orm']);
@@ -60,6 +57,17 @@ export function detectOrm(
     candidates[0] ??
     null
   );
+}
+
+/** Returns the ORMs and drivers among some dependencies, without the drivers that they stand on. `drivers` are those of a lone Knex. */
+export function declaredOrms(dependencies: ReadonlySet<string>): {
+  readonly candidates: readonly OrmId[];
+  readonly drivers: readonly OrmId[];
+} {
+  const declared = ormIds.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
+  const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
+  // Knex often only runs the migrations of a service that queries through the driver.
+  return { candidates, drivers: candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [] };
 }
 
 function importsIn(text: string): readonly string[] {

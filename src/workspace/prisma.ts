@@ -1,6 +1,8 @@
+import { namedDatabase } from './compose.js';
 import { databaseTypes, type Database } from './data-source.js';
 import { findManifests } from './manifests.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
+import { narrowSchemas } from './prisma-choice.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** What a schema of Prisma says of its datasource, without comments; null: it has none. */
@@ -13,21 +15,31 @@ export function providerIn(datasource: string): string | null {
   return /\bprovider\s*=\s*"([^"]+)"/.exec(datasource)?.[1] ?? null;
 }
 
-/** The database of a service's schema: Prisma brings its own driver, so that the packages don't tell. Null: there is none, or several differ. */
+/** The database of a service's schema: Prisma brings its own driver, so that the packages don't tell. Null: there is none, or nothing tells which of several. */
 export function prismaDatabase(workspace: Workspace, root: string): Database | null {
-  const [provider, other] = new Set(datasourcesFor(workspace, root).map(providerIn));
-  return other === undefined ? (databaseTypes[provider ?? ''] ?? null) : null;
+  const databasesOf = (schemas: readonly string[]): readonly (Database | null)[] => [
+    ...new Set(
+      schemas.map((file) => databaseTypes[providerIn(datasourceIn(workspace.read(file) ?? '') ?? '') ?? ''] ?? null),
+    ),
+  ];
+  const schemas = datasourcesFor(workspace, root);
+  const all = databasesOf(schemas);
+  if (all.length < 2) return all[0] ?? null;
+  const named = namedDatabase(workspace, root);
+  const likely = databasesOf(narrowSchemas(workspace, root, schemas));
+  if (likely.length === 1) return likely[0] ?? null;
+  return likely.includes(named) ? named : null;
 }
 
 export function hasPrismaSchema(workspace: Workspace, root: string): boolean {
   return datasourcesFor(workspace, root).length > 0;
 }
 
-/** Returns the service's own datasources, else those of the packages that it depends on, else those in the nearest folder above it or its `prisma/`. */
+/** Returns the files with a datasource: the service's own, else those of the packages that it depends on, else those in the nearest folder above it or its `prisma/`. */
 function datasourcesFor(workspace: Workspace, root: string): readonly string[] {
   const schemas = filesIn(workspace, '.').filter((file) => file.endsWith('.prisma'));
   const among = (isNear: (file: string) => boolean): readonly string[] =>
-    schemas.filter(isNear).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
+    schemas.filter((file) => isNear(file) && datasourceIn(workspace.read(file) ?? '') !== null);
   // A service may hold other schemas as data.
   let found = among((file) => isInFolder(file, joinPath(root, 'prisma')) || generatesInto(workspace, file, root));
   if (found.length === 0) found = among((file) => isInFolder(file, root));

@@ -1,11 +1,12 @@
-import { OUTER_FOLDERS, type Config, type ServiceConfig } from '../core/config.js';
+import { OUTER_FOLDERS, type Config, type OrmId, type ServiceConfig } from '../core/config.js';
 import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
 import { parseLooseJson, toObject, toStrings } from './json.js';
-import { detectOrm } from './orm.js';
+import { declaredOrms, detectOrm } from './orm.js';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
+import { namedDatabase } from './compose.js';
 import { hasPrismaSchema, prismaDatabase } from './prisma.js';
 import { isStandalone } from './standalone.js';
 import { busPackages, ormPackages } from './stacks.js';
@@ -327,6 +328,16 @@ function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest):
   ]);
 }
 
+/** Returns the ORMs and drivers that a service may write through. */
+export function ormsOf(workspace: Workspace, { root }: Pick<ServiceConfig, 'root'>): readonly OrmId[] {
+  const manifest = manifestOf(inheritingManifests(workspace), root);
+  const { candidates, drivers } = declaredOrms(dependenciesOf(workspace, manifest));
+  return [...candidates, ...drivers];
+}
+
+/** Drivers of databases that the tables are not described for. */
+const OTHER_DRIVERS = ['mssql', 'tedious', 'oracledb', 'mongodb', '@mikro-orm/mongodb'];
+
 function detectDatabase(
   workspace: Workspace,
   { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>,
@@ -345,10 +356,21 @@ function detectDatabase(
     orm === 'prisma' && detected.value === null && !hasPrismaSchema(workspace, root)
       ? prismaDatabase(workspace, '.')
       : null;
+  if (elsewhere !== null)
+    return withMysqlFlavour(workspace, root, {
+      value: elsewhere,
+      guess: 'only a Prisma schema outside the service names it',
+    });
+  const isOpen =
+    detected.value === null &&
+    orm !== null &&
+    !(orm === 'prisma' && hasPrismaSchema(workspace, root)) &&
+    !OTHER_DRIVERS.some((name) => dependencies.has(name));
+  const named = isOpen ? namedDatabase(workspace, root) : null;
   return withMysqlFlavour(
     workspace,
     root,
-    elsewhere === null ? detected : { value: elsewhere, guess: 'only a Prisma schema outside the service names it' },
+    named === null ? detected : { value: named, guess: 'only an image or an address in its settings names it' },
   );
 }
 

@@ -72,7 +72,7 @@ describe('the command that a missing outbox asks for', () => {
 
   it.each([
     ['pg without a migration tool', pg, '--tool sql'],
-    ['MySQL or MariaDB', mysql, '--tool sql --database mysql'],
+    ['MySQL or MariaDB', mysql, '--tool sql'],
     ['one of two services', twoServices, '--service orders --tool sql'],
   ])('works as it is printed: %s', async (_, files, flags) => {
     const root = temporaryProject(files);
@@ -84,8 +84,8 @@ describe('the command that a missing outbox asks for', () => {
     expect(await runOk(root, rewrite)).toMatchObject({ outcome: 'written' });
   });
 
-  it('offers MariaDB as well', async () => {
-    const { reasons } = await outcomeOf(temporaryProject(mysql), rewrite);
+  it('offers MariaDB as well for the inbox', async () => {
+    const { reasons } = await outcomeOf(temporaryProject(mysql), ['migration', 'inbox']);
     expect(reasons[0]?.message).toContain("or the same with '--database mariadb'");
   });
 
@@ -99,6 +99,33 @@ describe('the command that a missing outbox asks for', () => {
     expect(await migrationOf()).toEqual(await migrationOf('--database', 'mariadb'));
     expect((await outcomeOf(root, ['migration', 'inbox'])).reasons).toMatchObject([{ code: 'unknown-database' }]);
   });
+});
+
+it('sets up the ORM that most handlers write through, although more files import another', async () => {
+  const log =
+    "const mongoose = require('mongoose');\nexports.Entry = mongoose.model('Entry', new mongoose.Schema({}));\n";
+  const files = {
+    'package.json': manifest('orders', 'mongoose', 'pg', 'bullmq'),
+    'src/entries.js': log,
+    'src/visits.js': log.replaceAll('Entry', 'Visit'),
+    'src/orders.js': `const { Queue } = require('bullmq');
+const { Pool } = require('pg');
+
+const pool = new Pool();
+const queue = new Queue('orders');
+
+exports.place = async function place(id) {
+  await pool.query('INSERT INTO orders VALUES ($1)', [id]);
+  await queue.add('placed', { id });
+};
+`,
+  };
+  const root = temporaryProject(files);
+  const { findings } = JSON.parse((await run(root, ['scan'])).stdout);
+  expect(findings).toMatchObject([{ rewrite: { possible: true } }]);
+  await runOk(root, ['migration', 'outbox', '--tool', 'sql', '--write']);
+  expect(await runOk(root, ['rewrite', 'place', '--to', 'dual-publish'])).toMatchObject({ outcome: 'dry-run' });
+  expect(await runOk(temporaryProject(files), ['init'])).toMatchObject({ config: { services: [{ orm: 'pg' }] } });
 });
 
 it('reports the handler first, and notes that fit a JavaScript project', async () => {

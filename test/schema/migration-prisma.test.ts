@@ -165,6 +165,38 @@ describe('Prisma', () => {
     expect(refused(plan({ 'prisma/schema.prisma': datasource('', 'mongodb') }))).toEqual(['unknown-database']);
   });
 
+  it('takes the schema whose models the service writes', () => {
+    const result = plan({
+      'prisma/audit/schema.prisma': `${datasource('', 'mysql')}\nmodel Entry {\n  id Int @id\n}\n`,
+      'prisma/reports/schema.prisma': `${datasource()}\nmodel Total {\n  id Int @id\n}\n`,
+      'prisma/shop/schema.prisma': `${datasource()}\n${orders}`,
+      'src/report.ts': 'await reports.total.create({});\nawait reports.total.update({});\n',
+      'src/place.ts': "await shop.order.create({});\nawait queue.add('placed', {});\n",
+    });
+    expect(Object.keys(written(result)).filter((file) => file.endsWith('.prisma'))).toEqual([
+      'prisma/shop/schema.prisma',
+    ]);
+    expect(notes(result)).toContain('schema-chosen');
+  });
+
+  it('takes the copy of a schema that is for the database of the settings, and asks without them', () => {
+    const copies = {
+      'prisma/mysql-schema.prisma': `${datasource('', 'mysql')}\n${orders}`,
+      'prisma/bouncer-schema.prisma': `${datasource()}\n${orders}`,
+      'prisma/postgresql-schema.prisma': `${datasource()}\n${orders}`,
+      'prisma/postgresql-migrations/20240101000000_init/migration.sql': 'CREATE TABLE "Order" ();',
+    };
+    const manifest = { 'package.json': '{ "dependencies": { "@prisma/client": "6" } }' };
+    expect(refused(plan({ ...manifest, ...copies }))).toEqual(['unknown-database']);
+    const result = plan({ ...manifest, ...copies, 'compose.yaml': 'services:\n  db:\n    image: postgres:16\n' });
+    expect(Object.keys(written(result))).toEqual(
+      expect.arrayContaining([
+        'prisma/postgresql-schema.prisma',
+        expect.stringMatching(/^prisma\/postgresql-migrations\/\d+_create_inbox\//),
+      ]),
+    );
+  });
+
   it('says what to do where the database has no history of migrations', () => {
     expect(notes(plan({ 'prisma/schema.prisma': `${datasource()}\n${orders}` }))).toEqual(['no-history', 'table-only']);
     expect(notes(plan({ 'prisma/schema.prisma': datasource() }))).toEqual(['table-only']);

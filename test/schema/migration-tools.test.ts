@@ -284,6 +284,19 @@ describe('the database', () => {
     expect(Object.values(written(plan(knexOn('better-sqlite3'))))[0]).toContain('"id" blob NOT NULL');
   });
 
+  it('is that of an address or an image where no driver tells', () => {
+    const address = { '.env.example': '# mysql://old\nDATABASE_URL=postgres://app@localhost/app\n' };
+    expect(refused(plan(knexOn('bullmq')))).toEqual(['unknown-database']);
+    expect(Object.values(written(plan(knexOn('bullmq', address))))[0]).toContain('"payload" jsonb NOT NULL');
+    const both = { ...address, 'compose.yaml': 'services:\n  db:\n    image: mysql:8\n' };
+    expect(refused(plan(knexOn('bullmq', both)))).toEqual(['unknown-database']);
+  });
+
+  it('need not be told from MariaDB for the outbox', () => {
+    const ofMariadb = plan(knexOn('mysql2', { 'compose.yaml': 'services:\n  db:\n    image: mariadb:11\n' }));
+    expect(Object.values(written(plan(knexOn('mysql2'))))[0]).toBe(Object.values(written(ofMariadb))[0]);
+  });
+
   it('is MySQL or MariaDB as the image of Compose says, and asked for without one', () => {
     const asked = plan(knexOn('mysql2'), { role: 'inbox' });
     expect(refused(asked)).toEqual(['unknown-database']);

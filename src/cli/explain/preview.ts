@@ -12,6 +12,7 @@ import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { isDatabaseOpen } from '../init/database.js';
+import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
@@ -126,7 +127,8 @@ function expectServices(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
 ): Expected {
   const assumed = new Map<ServiceConfig, ServiceConfig>();
-  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis).map((service) => {
+  const detected = withWrittenOrms({ workspace, config }, resolveServices(workspace, config), analysis.result);
+  const services = withHandlerPackages(workspace, detected, analysis).map((service) => {
     if (!isDatabaseOpen(workspace, service)) return service;
     if ((service.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, service, 'outbox')) return service;
     const expected: ServiceConfig = { ...service, database: 'postgresql' };

@@ -23,6 +23,7 @@ import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
+import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { analyseProject } from '../analyse.js';
 import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
 import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.js';
@@ -49,8 +50,9 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   assertManifest(workspace);
   if (isPhpProject(workspace)) await loadPhpParser();
   const canAsk = out.isTerminal && options.format !== 'json';
-  const applications = withSetUp(workspace, detectServices(workspace), kept.services);
-  const analysis = await analyseProject({ workspace, config: { ...kept, services: applications }, out });
+  const found = withSetUp(workspace, detectServices(workspace), kept.services);
+  const analysis = await analyseProject({ workspace, config: { ...kept, services: found }, out });
+  const applications = withWrittenOrms({ workspace, config: { services: [] } }, found, analysis.result);
   const detected = await withDatabases(workspace, withHandlerPackages(workspace, applications, analysis), {
     given: options.database,
     earlier: kept.services,

@@ -32,6 +32,8 @@ import { withEntry } from './entry.js';
 import { withExistingCode } from '../../generate/set-up/existing-code.js';
 import { assertForCollections, differing, flaggedTables, keepAnswers } from './flags.js';
 import { inImportedLayout } from '../../generate/legacy/flat-imports.js';
+import { analyseProject } from '../analyse.js';
+import { hasOpenOrm, withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { withJoin } from './join.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from '../../generate/set-up/plan.js';
 import { checkSymfonyCode } from '../../generate/set-up/symfony.js';
@@ -49,9 +51,10 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   const context = await openContext(options);
   assertServices(context);
   const chosen = chooseService(context, options.service);
+  const written = await withWrittenOrm(context, chosen);
   const service = inImportedLayout(
     context.workspace,
-    options.form === undefined ? chosen : { ...chosen, form: options.form },
+    options.form === undefined ? written : { ...written, form: options.form },
   );
   if (service.database === 'mongodb') assertForCollections(options);
   const known = tablesOf(context.config, readGenerated(context.workspace, service));
@@ -116,6 +119,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   ];
   // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
   const fields = {
+    ...(written.orm === chosen.orm ? {} : { orm: written.orm }),
     ...(options.database === undefined || options.database === service.database ? {} : { database: options.database }),
     ...(options.form === undefined || options.form === chosen.form ? {} : { form: options.form }),
   };
@@ -270,6 +274,13 @@ function checkedName(name: string | undefined): string | null {
       hint: "Give a name such as '--name create-outbox'.",
     },
   );
+}
+
+async function withWrittenOrm(context: CommandContext, service: ServiceConfig): Promise<ServiceConfig> {
+  const services = resolveServices(context.workspace, context.config);
+  if (!hasOpenOrm(context.workspace, context.config, service)) return service;
+  const { result } = await analyseProject(context);
+  return withWrittenOrms(context, services, result)[services.indexOf(service)] ?? service;
 }
 
 function chooseService({ workspace, config }: CommandContext, name: string | undefined): ServiceConfig {

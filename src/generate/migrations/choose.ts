@@ -23,8 +23,11 @@ export interface ChosenTool {
 }
 
 /** What the tools look at: the service, or the library that has both its connection and its migrations. */
-export function toolProject(workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {
-  const own = projectAt(workspace, service);
+export function toolProject(
+  workspace: Workspace,
+  service: Pick<ServiceConfig, 'root' | 'outbox'> & Partial<Pick<ServiceConfig, 'database'>>,
+): ToolProject {
+  const own = { ...projectAt(workspace, service), database: service.database };
   const libraries = librariesOf(workspace, service.root).filter((root) => root !== service.root);
   // TypeORM's folder is found through its data source, wherever that is.
   const hasMigrations = (project: ToolProject): boolean =>
@@ -36,7 +39,7 @@ export function toolProject(workspace: Workspace, service: Pick<ServiceConfig, '
     .filter((root) => hasOwnConnection(workspace, root))
     .map((root) => projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') }))
     .filter(hasMigrations);
-  return other === undefined ? library : own;
+  return other === undefined ? { ...library, database: service.database } : own;
 }
 
 function projectAt(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {

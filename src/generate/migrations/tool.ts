@@ -17,6 +17,8 @@ export interface ToolProject {
   readonly isTypeScript: boolean;
   /** Whether `.js` files are ES modules. */
   readonly isEsm: boolean;
+  /** The service's database, which tells its schema from those for other databases. */
+  readonly database?: string | null | undefined;
 }
 
 /** Where a tool keeps its migrations here. */

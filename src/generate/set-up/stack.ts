@@ -14,7 +14,7 @@ interface Stack extends ChosenTool {
 /** Returns the migration tool and the database that a migration is written for, or why they are not known. */
 export function chooseStack(request: StackRequest): Stack | Reason {
   const { workspace, service, role } = request;
-  const project = toolProject(workspace, service);
+  const project = toolProject(workspace, { ...service, database: request.database ?? service.database });
   const configured = service.migrations?.tool ?? (service.orm === 'typeorm' ? service.orm : null);
   const wanted = request.tool ?? configured;
   const chosen = chooseTool(project, {
@@ -23,8 +23,9 @@ export function chooseStack(request: StackRequest): Stack | Reason {
   });
   if ('code' in chosen) return chosen;
   const { tool, found } = chosen;
-  // With TypeORM, the outbox is the same on MySQL and MariaDB, so the user need not say which it is.
-  const isEither = role === 'outbox' && tool.id === 'typeorm' && service.database === 'mysql';
+  // Except with Doctrine, the outbox is the same on MySQL and MariaDB, so the user need not say which it is.
+  const isEither =
+    role === 'outbox' && service.orm !== 'doctrine' && tool.id !== 'doctrine' && service.database === 'mysql';
   const known = service.database === 'mongodb' ? null : service.database;
   const dialect = chooseDatabase(project, {
     wanted: request.database ?? found.database ?? (isEither ? 'mysql' : null),

@@ -29,7 +29,7 @@ export const prismaTool: MigrationTool = {
   command: 'prisma migrate deploy',
   usual: ({ root }) => joinPath(root, 'prisma/migrations'),
   find(project) {
-    const [schema] = readSchemas(project);
+    const [schema, ...others] = readSchemas(project);
     if (schema === undefined) return null;
     const isImported = librariesOf(project.workspace, project.root).some(
       (library) => library !== project.root && isInFolder(schema.main.file, library),
@@ -42,7 +42,7 @@ export const prismaTool: MigrationTool = {
         schema.migrations,
         ({ file }) => path.posix.basename(file) === 'migration.sql',
       ),
-      database: databaseOf(schema, project),
+      database: others.every(({ provider }) => provider === schema.provider) ? databaseOf(schema, project) : null,
     };
   },
   write(migration, found, project) {
@@ -65,7 +65,8 @@ export const prismaTool: MigrationTool = {
       return { refusals: refusal === null ? [] : [refusal], changes: [], followUps: [] };
     // Without a list of schemas, a model cannot name one.
     const options = schema.schemas === null ? { ...table.options, schema: null } : table.options;
-    return addModel(schema, { ...table, options, spec: asPrismaHasIt(table.spec) }, files.length > 0);
+    const model = addModel(schema, { ...table, options, spec: asPrismaHasIt(table.spec) }, files.length > 0);
+    return { ...model, followUps: [...model.followUps, ...notesOnOthers(schema)] };
   },
 };
 
@@ -120,6 +121,12 @@ function addField(schemas: readonly PrismaSchema[], migration: NewColumn): Model
 function databaseOf({ provider }: PrismaSchema, project: ToolProject): Dialect | null {
   const [first, second] = dialectsOf(provider);
   return second === undefined ? (first ?? null) : composedDatabase(project.workspace, project.root);
+}
+
+function notesOnOthers({ main, others }: PrismaSchema): readonly Reason[] {
+  if (others.length === 0) return [];
+  const message = `The table is in '${main.file}', and not in ${others.map((file) => `'${file}'`).join(', ')}. Copy the model into each of those that is for the same database. To choose another, name it as 'prisma.schema' in package.json, or its database with '--database'.`;
+  return [{ code: 'schema-chosen', message }];
 }
 
 function notOne({ root }: ToolProject, schemas: readonly (PrismaSchema | undefined)[]): Reason {

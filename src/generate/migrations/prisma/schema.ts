@@ -3,6 +3,8 @@ import type { Dialect } from '../../../sql/tables.js';
 import { parseLooseJson, toObject } from '../../../workspace/json.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { datasourceIn, generatesInto, librariesOf, providerIn } from '../../../workspace/prisma.js';
+import { modelsOf, narrowSchemas } from '../../../workspace/prisma-choice.js';
+import { filesIn } from '../../../workspace/workspace.js';
 import { firstFile } from '../script.js';
 import type { MigrationSource, ToolProject } from '../tool.js';
 
@@ -17,6 +19,8 @@ export interface PrismaSchema {
   /** Folder of the migrations. */
   readonly migrations: string;
   readonly models: readonly PrismaModel[];
+  /** The service's other files with a datasource. */
+  readonly others: readonly string[];
 }
 
 export interface PrismaModel {
@@ -42,17 +46,54 @@ export function readSchemas(project: ToolProject): readonly PrismaSchema[] {
   const usual = mains.filter(
     ({ file }) => isInFolder(file, joinPath(root, 'prisma')) || generatesInto(workspace, file, root),
   );
-  return ([named, usual, own, imported].find((schemas) => schemas.length > 0) ?? mains).map((main) => {
+  const near = [named, usual, own, imported].find((schemas) => schemas.length > 0) ?? mains;
+  return choose(project, near).map((main) => {
     const folder =
       configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file
         ? configured.schema
         : path.posix.dirname(main.file);
     const beside = all.filter((each) => each !== main && isInFolder(each.file, folder) && !mains.includes(each));
-    return describe(main, [main, ...beside], configured.migrations ?? joinPath(main.file, '../migrations'));
+    const others = near.filter((each) => each !== main).map(({ file }) => file);
+    return { ...describe(main, [main, ...beside], configured.migrations ?? migrationsOf(project, main)), others };
   });
 }
 
-function describe(main: MigrationSource, files: readonly MigrationSource[], migrations: string): PrismaSchema {
+/** Returns the schemas for the service's database that it most likely writes to. Of copies of one schema, that with the migrations counts. */
+function choose(project: ToolProject, near: readonly MigrationSource[]): readonly MigrationSource[] {
+  const { workspace, root, database } = project;
+  const prefer = (
+    all: readonly MigrationSource[],
+    test: (each: MigrationSource) => boolean,
+  ): readonly MigrationSource[] => (all.some(test) ? all.filter(test) : all);
+  const files = near.map(({ file }) => file);
+  const fitting = prefer(near, ({ text }) =>
+    dialectsOf(providerIn(datasourceIn(text) ?? '')).some((each) => each === database),
+  );
+  const narrowed = narrowSchemas(
+    workspace,
+    root,
+    fitting.map(({ file }) => file),
+  );
+  const likely = fitting.filter(({ file }) => narrowed.includes(file));
+  const contents = likely.map(({ file, text }) =>
+    [providerIn(datasourceIn(text) ?? ''), ...[...modelsOf(workspace, file, files)].sort()].join(),
+  );
+  if (new Set(contents).size !== 1) return likely;
+  const migrated = prefer(likely, (each) => filesIn(workspace, migrationsOf(project, each)).length > 0);
+  return prefer(migrated, ({ file }) => path.posix.basename(file) === 'schema.prisma');
+}
+
+/** A schema such as `mysql-schema.prisma` may have its migrations in `mysql-migrations`. */
+function migrationsOf({ workspace }: ToolProject, { file }: MigrationSource): string {
+  const own = file.replace(/schema([^/]*)\.prisma$/, 'migrations$1');
+  return own !== file && filesIn(workspace, own).length > 0 ? own : joinPath(file, '../migrations');
+}
+
+function describe(
+  main: MigrationSource,
+  files: readonly MigrationSource[],
+  migrations: string,
+): Omit<PrismaSchema, 'others'> {
   const datasource = datasourceIn(main.text) ?? '';
   const listed = /\bschemas\s*=\s*\[([^\]]*)\]/.exec(datasource)?.[1];
   return {

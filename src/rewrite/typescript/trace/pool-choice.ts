@@ -174,7 +174,7 @@ function hasPlainOptions(maker: ts.Node): boolean {
   );
 }
 
-/** Returns the pools that at least half of the handlers' writes come from. */
+/** Returns the pools that at least half of the handlers' writes come from, or else most of them. */
 function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
   const { analysis, service } = code.context;
   const spans = analysis.result.findings
@@ -182,7 +182,11 @@ function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolIns
     .flatMap(({ writes }) => writes.slice(0, 2).map(({ span }) => span));
   const calls = new Set(spans.slice(0, all.length === 0 ? 0 : MAX_WRITES).flatMap((span) => code.callAt(span) ?? []));
   const origins = [...calls].map(({ expression }) => originOf(code, expression).nodes);
-  return all.filter(({ at }) => origins.filter((nodes) => nodes.has(at)).length >= Math.max(1, origins.length / 2));
+  const counts = all.map(({ at }) => origins.filter((nodes) => nodes.has(at)).length);
+  // Writes whose origin is not known may all go to one pool.
+  const unknown = origins.filter((nodes) => !all.some(({ at }) => nodes.has(at))).length;
+  const enough = Math.min(origins.length / 2, Math.max(unknown + 1, ...counts));
+  return all.filter((_, at) => (counts[at] ?? 0) >= Math.max(1, enough));
 }
 
 /** What Objection's models are bound to. */
