@@ -3,6 +3,9 @@
 import path from 'node:path';
 import { shellWord } from '../core/invocation.js';
 import type { ServiceConfig } from '../core/config.js';
+import { parseLooseJson, toObject } from './json.js';
+import { foldersUp, joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
 import { hasPackageFile, packageRoot, readPackageFile, runtimeSources } from './package.js';
 
 export const packageName = '@outboxify/runtime';
@@ -17,6 +20,21 @@ export function packCommand(): string {
 
 export function usesPackage({ runtime }: Pick<ServiceConfig, 'runtime'>): boolean {
   return runtime === packagePlace.runtime;
+}
+
+/** Whether the package that a service has installed, or else the one that it asks for, is that of release 0.4. */
+export function hasFirstPackage(
+  workspace: Pick<Workspace, 'read'>,
+  service: Pick<ServiceConfig, 'root' | 'runtime'>,
+): boolean {
+  if (!usesPackage(service)) return false;
+  const read = (folder: string, file: string) => toObject(parseLooseJson(workspace.read(joinPath(folder, file)) ?? ''));
+  const folders = foldersUp(service.root);
+  const version = [
+    ...folders.map((folder) => read(folder, `node_modules/${packageName}/package.json`)['version']),
+    ...folders.map((folder) => toObject(read(folder, 'package.json')['dependencies'])[packageName]),
+  ].find((each) => typeof each === 'string');
+  return /(?<![\d.])0\.4\.\d/.test(version ?? '');
 }
 
 export function isPackageSource(file: string): boolean {

@@ -1,10 +1,21 @@
 import { describe, expect, it } from 'vitest';
+import { supports } from '../../src/generate/code/api-level.js';
 import { detectApiLevel } from '../../src/generate/legacy/api-level.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { API_LEVEL, readApiLevel } from '../../src/workspace/generated.js';
 import { run, runOk } from './command-line.js';
-import { copyProject, editFile, readText, secondRelease, symfonyRelease, thirdSymfonyRelease } from './fixture.js';
+import {
+  copyProject,
+  editFile,
+  fourthRelease,
+  fourthSymfonyRelease,
+  packageRelease,
+  readText,
+  secondRelease,
+  symfonyRelease,
+  thirdSymfonyRelease,
+} from './fixture.js';
 
 function levelsOf(project: string): { recorded: number | undefined; detected: number } {
   const workspace = openWorkspace(project, { exclude: [] });
@@ -30,6 +41,28 @@ describe('the API level', () => {
     await runOk(unedited, ['update', '--write']);
     const { recorded, detected } = levelsOf(unedited);
     expect(recorded ?? detected).toBe(API_LEVEL);
+  });
+
+  it.each([
+    ['Node', fourthRelease],
+    ['Symfony', fourthSymfonyRelease],
+  ])('of 0.4.0 on %s is 4, also by its files, until an update', async (_, release) => {
+    const project = copyProject({ release });
+    expect(levelsOf(project)).toEqual({ recorded: 4, detected: 4 });
+    await runOk(project, ['update', '--write']);
+    expect(levelsOf(project).recorded).toBe(API_LEVEL);
+  });
+
+  it('of the package of 0.4.0 rises only with a newer package', async () => {
+    const project = copyProject({ release: packageRelease });
+    const isQuiet = (): boolean => {
+      const workspace = openWorkspace(project, { exclude: [] });
+      return supports(workspace, completeConfig(readConfig(project), workspace).services[0], 'quietScope');
+    };
+    expect((await run(project, ['update', '--write'])).stdout).toContain('install that tarball');
+    expect(isQuiet()).toBe(false);
+    editFile(project, 'package.json', (text) => text.replace('0.4.0.tgz', '0.5.0.tgz'));
+    expect(isQuiet()).toBe(true);
   });
 
   it('does not rise when a command adds a file to an older run time', async () => {

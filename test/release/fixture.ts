@@ -15,9 +15,12 @@ export const symfonyRelease: Release = { ...secondRelease, folder: path.join(sec
 export const thirdRelease: Release = { version: '0.3.0', folder: path.resolve('fixtures/release-0.3.0') };
 export const thirdSymfonyRelease: Release = { ...thirdRelease, folder: path.join(thirdRelease.folder, 'symfony') };
 export const sharedRelease: Release = { ...thirdRelease, folder: path.join(thirdRelease.folder, 'shared') };
+export const fourthRelease: Release = { version: '0.4.0', folder: path.resolve('fixtures/release-0.4.0') };
+export const fourthSymfonyRelease: Release = { ...fourthRelease, folder: path.join(fourthRelease.folder, 'symfony') };
+export const packageRelease: Release = { ...fourthRelease, folder: path.join(fourthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
-export const releases = [firstRelease, secondRelease, thirdRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease];
 
 export const evidenceFile = '.outboxify/evidence.json';
 

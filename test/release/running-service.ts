@@ -62,7 +62,6 @@ export async function startService(folder: string, databaseUrl: string): Promise
   const labels = create<Pick<RunningService, 'onParcelPacked'>>('labels/labels.controller#LabelsController', 'Label');
 
   async function relayUntil(assertDone: () => Promise<void>): Promise<void> {
-    const { createRelay } = load('./outbox/relay/create-relay');
     const runtime = existsSync(path.join(folder, 'src/outbox/runtime')) ? './outbox/runtime' : './outbox';
     const { RelayMetrics } = load(`${runtime}/relay/metrics`);
     const { readRelayOptions } = load(`${runtime}/relay/options`);
@@ -71,7 +70,20 @@ export async function startService(folder: string, databaseUrl: string): Promise
       ['EVENTS', client],
     ]);
     const options = readRelayOptions({ OUTBOX_CUT_OVER_AT: readCutOver(folder) });
-    const { relay } = createRelay((token: unknown) => providers.get(token), options, new RelayMetrics());
+    const find = (token: unknown): unknown => providers.get(token);
+    const metrics = new RelayMetrics();
+    // Since 0.4.0, the relay's entry passes its parts to the run time.
+    const { relay } = existsSync(path.join(folder, 'src/outbox/relay/create-relay.ts'))
+      ? load('./outbox/relay/create-relay').createRelay(find, options, metrics)
+      : load(`${runtime}/relay/setup`).buildRelay(
+          { ...load('./outbox/routes'), ...load('./outbox/relay/captured-routes') },
+          {
+            database: dataSource,
+            publishers: load('./outbox/relay/publishers').createPublishers(find),
+            options,
+            metrics,
+          },
+        );
     const running = relay.start();
     try {
       await vi.waitFor(assertDone, { timeout: 20_000 });

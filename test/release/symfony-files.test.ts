@@ -7,6 +7,7 @@ import { run, runOk } from './command-line.js';
 import {
   copyProject,
   editFile,
+  fourthSymfonyRelease,
   readCutOver,
   readOriginals,
   readText,
@@ -20,6 +21,7 @@ describe.each([
   ['0.2.0', 'as it is', release],
   ['0.2.0', 'with its run time moved', release],
   ['0.3.0', 'as it is', thirdSymfonyRelease],
+  ['0.4.0', 'as it is', fourthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });

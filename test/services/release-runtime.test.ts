@@ -6,16 +6,19 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runOk } from '../release/command-line.js';
 import {
   copyProject,
+  fourthRelease,
   query,
   readCutOver,
   restoreDatabase,
   sharedRelease,
-  thirdRelease as release,
+  thirdRelease,
+  type Release,
 } from '../release/fixture.js';
 import { describeGeneratedExports } from '../release/generated-exports.js';
 import { describeJsonOutput } from '../release/json-output.js';
 import { startService, type RunningService } from '../release/running-service.js';
 import { compile, linkPackages, updateProject, type UpdatedProject } from '../release/updated-project.js';
+import { repetitions } from '../repetitions.js';
 import { freePort } from './relay-kit.js';
 import { freshDatabase, ownBroker, service } from './service.js';
 
@@ -24,31 +27,37 @@ const [database, redis] = await Promise.all([freshDatabase(), service('redis')])
 const readPending = (): Promise<{ message_type: string; payload: object }[]> =>
   query(database.url, "SELECT * FROM outbox WHERE status = 'pending' ORDER BY occurred_at");
 
-async function start(folder: string): Promise<RunningService> {
+async function start(release: Release, folder: string): Promise<RunningService> {
   await restoreDatabase(database.url, release);
   const running = await startService(folder, database.url);
   onTestFinished(() => running.close());
   return running;
 }
 
-describeJsonOutput(release, database);
+const releases = [thirdRelease, fourthRelease];
 
-describe.skipIf(!database.available)('the project of 0.3.0 without update', { timeout: 240_000 }, () => {
-  it('takes a further rewrite and inbox, which compile, and stores the new event', async () => {
-    const folder = copyProject({ release });
-    await runOk(folder, ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish', '--write']);
-    await runOk(folder, ['inbox', 'TrackingController.onParcelShipped', '--write']);
-    linkPackages(folder);
-    expect(compile(folder)).toEqual([]);
-    const running = await start(folder);
-    await running
-      .create<{ ship(id: string): Promise<void> }>('parcels/parcels.service#ParcelsService', 'Parcel')
-      .ship('sent');
-    expect((await readPending()).at(-1)).toMatchObject({ message_type: 'parcel.shipped' });
-  });
-});
+for (const release of [...repetitions(thirdRelease), fourthRelease]) describeJsonOutput(release, database);
 
-describe.skipIf(!database.available)('the project of 0.3.0 after update --write', () => {
+describe.skipIf(!database.available).each([...repetitions(thirdRelease), fourthRelease])(
+  'the project of $version without update',
+  { timeout: 240_000 },
+  (release) => {
+    it('takes a further rewrite and inbox, which compile, and stores the new event', async () => {
+      const folder = copyProject({ release });
+      await runOk(folder, ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish', '--write']);
+      await runOk(folder, ['inbox', 'TrackingController.onParcelShipped', '--write']);
+      linkPackages(folder);
+      expect(compile(folder)).toEqual([]);
+      const running = await start(release, folder);
+      await running
+        .create<{ ship(id: string): Promise<void> }>('parcels/parcels.service#ParcelsService', 'Parcel')
+        .ship('sent');
+      expect((await readPending()).at(-1)).toMatchObject({ message_type: 'parcel.shipped' });
+    });
+  },
+);
+
+describe.skipIf(!database.available).each(releases)('the project of $version after update --write', (release) => {
   let project: UpdatedProject;
 
   beforeAll(async () => {
@@ -64,7 +73,7 @@ describe.skipIf(!database.available)('the project of 0.3.0 after update --write'
   describeGeneratedExports(release, () => project.folder);
 
   it('relays the old pending rows and a new one, and the inbox takes only the new one', async () => {
-    const running = await start(project.folder);
+    const running = await start(release, project.folder);
     await running.pack('new', 'Ada');
     await expect.poll(() => running.emitted.length).toBe(1);
     const pending = await readPending();

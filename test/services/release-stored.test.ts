@@ -1,11 +1,12 @@
-import { secondRelease, thirdRelease } from '../release/fixture.js';
+import { fourthRelease, secondRelease, thirdRelease } from '../release/fixture.js';
+import { repetitions } from '../repetitions.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 
-for (const release of [secondRelease, thirdRelease]) {
+for (const release of [secondRelease, ...repetitions(thirdRelease), fourthRelease]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {
     lastError: 'The message is too large.',

@@ -6,12 +6,14 @@ import { run } from '../release/command-line.js';
 import {
   copyProject,
   evidenceFile,
+  fourthSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
   symfonyRelease,
   thirdSymfonyRelease,
 } from '../release/fixture.js';
+import { repetitions } from '../repetitions.js';
 import { SymfonyApp } from '../symfony/symfony-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
@@ -72,7 +74,7 @@ const missed = ['guest 4 welcome', 'room 4'];
 
 const lacksServices = !php.available || !rabbitmq.available || !database.available;
 
-describe.skipIf(lacksServices).each([symfonyRelease, thirdSymfonyRelease])(
+describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfonyRelease), fourthSymfonyRelease])(
   'the Symfony project of $version',
   (release) => {
     it('takes a further rewrite and inbox without update, and runs', async () => {

@@ -10,11 +10,11 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { npm, run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
-import { query } from '../release/fixture.js';
+import { copyProject, packageRelease, query, readCutOver, restoreDatabase } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { eventually } from './relay-kit.js';
-import { service } from './service.js';
+import { freshDatabase, ownBroker, service } from './service.js';
 
 interface Stack {
   readonly database: 'postgresql' | 'mysql' | 'mongodb';
@@ -174,6 +174,44 @@ it('has no import cycle through a module with variants', () => {
     expect([...reached]).not.toContain(forwarder);
   }
 });
+
+const [released, redis] = await Promise.all([freshDatabase(), service('redis')]);
+
+it.skipIf(!released.available || !redis.available)(
+  'opens the proof of 0.4.0, and runs its service on this package, with its encrypted rows and its inbox records',
+  async () => {
+    const root = copyProject({ release: packageRelease });
+    expect(await runOk(root, ['status'])).toMatchObject({ handlers: [{ proof: { verdict: 'proved' } }] });
+    unpack(root);
+    for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    await runOk(root, ['check']);
+    await restoreDatabase(released.url, packageRelease);
+    const broker = await ownBroker('redis');
+    onTestFinished(() => broker.remove());
+    const env = {
+      DATABASE_URL: released.url,
+      REDIS_URL: broker.url,
+      OUTBOX_CUT_OVER_AT: readCutOver(root),
+      OUTBOX_MONITORING_PORT: '0',
+      // The old rows name the server that they were stored for.
+      OUTBOX_SAME_SERVERS: `127.0.0.1:46391=${new URL(broker.url).host}`,
+    };
+    execFileSync(process.execPath, ['place.js', '4'], { cwd: root, env });
+    for (const args of [['src/outbox/relay/main.js'], ['-e', "require('./src/orders').startWorker()"]]) {
+      const child = spawn(process.execPath, args, { cwd: root, env, stdio: 'ignore' });
+      onTestFinished(() => void child.kill('SIGKILL'));
+    }
+    // Order 2 was billed before, and its row is still pending.
+    await eventually(
+      () => query(released.url, 'SELECT 1 FROM inbox'),
+      ({ length }) => length === 2 + 3,
+      60_000,
+    );
+    const bills = await query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY 1');
+    expect(bills.map((row) => row.order_id)).toEqual([1, 2, 3, 4]);
+  },
+);
 
 for (const stack of stacks) {
   const { database: dialect, type, packages } = stack;

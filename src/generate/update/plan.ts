@@ -9,6 +9,7 @@ import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../code/captured-routes.js';
 import { readCodeFile } from '../code/language.js';
 import { publishers, publishersIn, relayTransports } from '../code/publishers.js';
+import { hasFirstPackage, packCommand } from '../../workspace/runtime-package.js';
 import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -131,8 +132,20 @@ export async function planUpdate(
       tables: tablesOf(context.config, generated),
       files,
     },
-    reasons: [...conflicts, ...toReasons(notes), ...wiring.problems, ...missingPublishers(workspace, service)],
+    reasons: [
+      ...conflicts,
+      ...toReasons(notes),
+      ...wiring.problems,
+      ...missingPublishers(workspace, service),
+      ...olderPackage(workspace, service),
+    ],
   };
+}
+
+function olderPackage(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
+  if (!hasFirstPackage(workspace, service)) return [];
+  const message = `'${service.name}' has the run time's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
+  return [{ code: 'runtime-outdated', message }];
 }
 
 /** `update` adds route files to the relay's whitelist, but only `relay` adds publishers. */
