@@ -355,6 +355,29 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       expect(await kit.state()).toEqual({ ...nothing, sent: ['a'] });
     });
 
+    it('by letting a library for tests turn it into a savepoint', async () => {
+      const db = kit.runtime.join(new (kit.runtime.load('pg').Pool)({ connectionString: kit.database.url, max: 1 }));
+      const replacements = { BEGIN: 'SAVEPOINT test', COMMIT: 'RELEASE SAVEPOINT test' };
+      db.on('connect', (client) => {
+        const query = client.query.bind(client);
+        client.query = (text, ...rest) => query(replacements[String(text).split(' ')[0]] ?? text, ...rest);
+      });
+      await db.query('SELECT 1');
+      const client = await db.connect();
+      await new Promise((resolve) => Object.getPrototypeOf(client).query.call(client, 'BEGIN', resolve));
+      client.release();
+      await scope(() => insert('a', db).then(() => add('a')));
+      await kit.runtime.flushSendNotes();
+      await db.query('ROLLBACK').finally(() => db.end());
+      expect(await kit.state()).toEqual({ ...nothing, sent: ['a'] });
+    });
+
+    it('by waiting for a locked outbox only briefly', async () => {
+      kit.runtime.limits.patienceMs = 20;
+      await inTransaction('BEGIN', (other) => other.query('LOCK outbox').then(() => scope(() => place('a'))));
+      expect(await kit.state()).toEqual({ ...all('a'), stored: [] });
+    });
+
     it('by leaving a transaction open that the work hands to its caller', async () => {
       const own = await scope(async () => {
         const client = await kit.db.connect();

@@ -112,6 +112,18 @@ describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
     }, quiet);
   });
 
+  it('reads what others have committed even if it has never read before', async () => {
+    kit.runtime.limits.readlessScopes = 0;
+    const work = (id) => async () => {
+      await kit.db.query('INSERT INTO items (id) VALUES (?)', [id]);
+      const before = await amount();
+      expect(await addOne().then(() => amount())).toBe(before + 1);
+    };
+    const events = [{ type: 'rarely.read', transport: 'test', destinations: ['items'] }];
+    for (const id of ['a', 'b']) await kit.scope(work(id), { ...quiet, events });
+    expect(kit.earlyCommits()).toBe(1);
+  });
+
   it('does not commit a transaction that a test has begun on the pool', async () => {
     await kit.db.query('BEGIN');
     await kit.scope(() => kit.db.query("INSERT INTO items (id) VALUES ('a')").then(() => kit.publish('a')), quiet);

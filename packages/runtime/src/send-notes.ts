@@ -13,7 +13,7 @@ type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promi
 
 const batchSize = 500;
 /** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
-const busy = { sends: 50, gatherMs: 25 };
+const busy = { sends: 50, gatherMs: 100 };
 const warningPauseMs = 60_000;
 
 /** The ids that wait, for each database whose notes are being written. */

@@ -2,6 +2,7 @@ import { hasMethod, propertyOf } from '../driver-types.js';
 import { inTrace } from '../scope-trace.js';
 import { bindToScope, outside } from '../scope.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
+import { sendBatch, takesBatches } from './pg-batch.js';
 import { ignore, isAnswer, isJoinable, joined } from './pool.js';
 import { bindCallback, overlay, SqlPool } from './sql-pool.js';
 import type { Client, Route } from './sql-pool.js';
@@ -31,6 +32,7 @@ export const client: Client<Raw> = {
     }>);
     return { rows: answer.rows ?? [], affected: answer.rowCount ?? 0, command: answer.command };
   },
+  batchOf: (raw, plain) => (takesBatches(raw) ? (statements) => sendBatch(plain, statements) : null),
   watch(raw, watch) {
     const query = raw.query.bind(raw);
     const route = watch.routeTo({ query });

@@ -23,11 +23,19 @@ export interface Connection {
   /** Rejects unless the database has committed. */
   commit(): Promise<unknown>;
   rollBack(): Promise<unknown>;
+  /** Returns what runs statements and commits in one round trip, or null if the client cannot do that now. */
+  findBatchCommit?(): ((statements: readonly Batched[]) => Promise<unknown>) | null;
   release(isBroken: boolean): void;
   /** Returns true, and follows it from now on, if an earlier borrower has left a transaction open, as tests do that roll back. */
   resumeTransaction?(): boolean;
   /** Missing for MongoDB. */
   readonly sql?: Sql;
+}
+
+/** A statement whose values are strings, and whose result is not needed. */
+export interface Batched {
+  readonly text: string;
+  readonly values: readonly unknown[];
 }
 
 export interface Sql {
@@ -135,6 +143,8 @@ export const limits = {
   /** The most writes and other statements in one transaction of a quiet scope. */
   writes: 8,
   statements: 100,
+  /** After this many transactions without a read, a quiet scope on MySQL begins at the session's own level. */
+  readlessScopes: 500,
   /** Without a statement for this long, a scope commits early. Its option `idleMs` replaces it. */
   idleMs: 5_000,
   /** A statement waits for another transaction of its scope until that has paused for this long. */

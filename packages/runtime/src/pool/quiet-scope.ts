@@ -358,7 +358,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private async finishSends(): Promise<void> {
     await this.outer.idle;
-    await this.settle();
+    if (this.committing !== null || this.sends.made !== null) await this.settle();
     if (this.loss !== null) throw this.loss.error;
     this.sends.throwFailure();
   }

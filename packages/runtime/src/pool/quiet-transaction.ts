@@ -1,9 +1,10 @@
 import { hasCode, isConflict, repeat } from '../conflicts.js';
 import { propertyOf } from '../driver-types.js';
 import type { EarlyReason } from '../scope-reports.js';
+import { nameOf } from '../scope.js';
 import type { Work } from './alone.js';
 import { limits } from './pool.js';
-import type { Connection, Send, Statement } from './pool.js';
+import type { Batched, Connection, Send, Statement } from './pool.js';
 import type { SharedConnection } from './shared-connection.js';
 
 /** What a transaction needs of its scope. */
@@ -26,6 +27,9 @@ const keepOnPostgres = [
 
 /** Errors of a statement that works only outside a transaction, and on MySQL only above READ COMMITTED. */
 const needsAutocommit = /^(?:25001|1665)$/;
+
+/** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
+const withoutReads = new Map<string, number>();
 
 /** A statement has succeeded, but would not have committed. */
 class Unkept extends Error {}
@@ -51,7 +55,6 @@ export class QuietTransaction<Real extends Connection> {
   constructor(shared: SharedConnection<Real>, scope: Committer) {
     this.shared = shared;
     this.scope = scope;
-    shared.isReadCommitted = true;
   }
 
   get isOpen(): boolean {
@@ -65,6 +68,7 @@ export class QuietTransaction<Real extends Connection> {
     const connection = await this.shared.connect();
     if (!this.isOpen) return isWrite(statement) ? this.runFirst(statement, connection, send) : send(connection);
     this.statements += 1;
+    if (this.shared.pool.dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
     this.hasSnapshot ||= !this.isReadCommitted;
     try {
       return await this.runAndKeep(statement, connection, send);
@@ -92,8 +96,9 @@ export class QuietTransaction<Real extends Connection> {
     const { shared } = this;
     const { dialect, isInterchangeable } = shared.pool;
     const attempt = async (): Promise<T> => {
+      this.isReadCommitted = shared.isReadCommitted = dialect !== 'mysql' || this.mayRead();
+      this.hasSnapshot = false;
       await shared.begin();
-      [this.isReadCommitted, this.hasSnapshot] = [true, false];
       try {
         return await this.runAndKeep(statement, connection, send);
       } catch (error) {
@@ -115,6 +120,17 @@ export class QuietTransaction<Real extends Connection> {
     const result = await send(connection);
     this.scope.onAutocommit();
     return result;
+  }
+
+  /**
+   * On MySQL, READ COMMITTED costs a round trip. A scope that has never read after its write saves that. If it does so after
+   * all, its first read is still fresh, and it commits before the second.
+   */
+  private mayRead(): boolean {
+    const name = nameOf(this.shared.scope);
+    const count = (withoutReads.get(name) ?? 0) + 1;
+    withoutReads.set(name, count);
+    return count <= limits.readlessScopes;
   }
 
   private async runAndKeep<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
@@ -190,7 +206,7 @@ export class QuietTransaction<Real extends Connection> {
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
     const failure = last === null ? null : await this.tryLast(last, true);
     try {
-      await this.shared.commit();
+      if (this.shared.hasBegun) await this.shared.commit();
     } catch (error) {
       throw await this.lose(error);
     }
@@ -198,10 +214,14 @@ export class QuietTransaction<Real extends Connection> {
     return failure;
   }
 
+  /** With pg, it commits in the same round trip. If that commit fails, the savepoint is gone, so the loss is noticed. */
   private async tryLast(last: Work, isHasty: boolean): Promise<{ readonly error: unknown } | null> {
     const connection = await this.shared.connect();
+    const handle = this.shared.session.handleOf(connection);
+    const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
     try {
-      await last(this.shared.session.handleOf(connection));
+      if (commitWith === null) await last(handle);
+      else await commitWith(await collect(last)).then(() => this.shared.noteCommit());
       return null;
     } catch (error) {
       await this.recover(error);
@@ -219,7 +239,7 @@ export class QuietTransaction<Real extends Connection> {
     const { shared } = this;
     const connection = await shared.connect();
     if (connection.resumeTransaction?.() === true) return work(connection.handle);
-    await shared.begin();
+    await shared.begin(() => connection.begin(true));
     try {
       if (shared.pool.dialect === 'postgresql')
         await connection.sql?.control([`SET LOCAL lock_timeout = ${limits.patienceMs}`]);
@@ -229,6 +249,19 @@ export class QuietTransaction<Real extends Connection> {
       throw error;
     }
   }
+}
+
+/** Returns the statements of a work that reads no results. */
+async function collect(work: Work): Promise<readonly Batched[]> {
+  const statements: Batched[] = [];
+  const runner: unknown = {
+    runStatement(text: string, values: readonly unknown[]): Promise<unknown> {
+      statements.push({ text, values });
+      return Promise.resolve({ rows: [], affected: 0 });
+    },
+  };
+  await work(runner as Connection['handle']);
+  return statements;
 }
 
 export function isWrite({ kind, callsBuiltIns }: Statement): boolean {

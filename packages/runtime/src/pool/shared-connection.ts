@@ -96,6 +96,10 @@ export class SharedConnection<Real extends Connection> {
     const connection = await this.connect();
     await last?.(this.session.handleOf(connection));
     await connection.commit();
+    this.noteCommit();
+  }
+
+  noteCommit(): void {
     traceTransaction(this.scope, false);
     this.hasBegun = this.hasWrites = false;
   }

@@ -5,7 +5,7 @@ import { activate } from './activate.js';
 import { notePool } from './alone.js';
 import { currentScope } from './joined-scope.js';
 import { OuterTransaction } from './outer-transaction.js';
-import type { Answer, Connection, Loan, Pool, Send, Statement } from './pool.js';
+import type { Answer, Batched, Connection, Loan, Pool, Send, Statement } from './pool.js';
 import { classify } from './statements.js';
 
 /** A driver's connection, with the statements of a scope. */
@@ -25,6 +25,8 @@ export interface Client<Raw extends object> {
     statement: string,
     values: readonly unknown[],
   ): Promise<{ rows: unknown[]; affected: number; command?: string }>;
+  /** Returns what sends several statements in one round trip, through `plain`. That resolves to the last answer. */
+  batchOf?(raw: Raw, plain: Raw): ((statements: readonly Batched[]) => Promise<string>) | null;
   /** Has `watch` see the statements of a real connection. Returns the way past it. */
   watch(raw: Raw, watch: Watch<Raw>): Raw;
   /** Returns what a borrower gets. */
@@ -123,17 +125,19 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
       return true;
     };
     const level = 'ISOLATION LEVEL READ COMMITTED';
+    // A library for tests may turn BEGIN and COMMIT into savepoints, and would miss the COMMIT of a batch.
+    let isRealBegin = false;
     return {
       raw,
       handle: this.runnerOf(plain),
-      begin: (isReadCommitted) =>
-        isReadCommitted
-          ? sendEach(isMysql ? [`SET TRANSACTION ${level}`, 'BEGIN'] : [`BEGIN ${level}`])
-          : send('BEGIN'),
-      async commit() {
-        // After a failed statement, PostgreSQL answers COMMIT with a rollback and no error.
-        if ((await send('COMMIT')).command === 'ROLLBACK')
-          throw new Error('The database has rolled the scope back after an error.');
+      async begin(isReadCommitted) {
+        if (isReadCommitted && isMysql) await send(`SET TRANSACTION ${level}`);
+        isRealBegin = (await send(isReadCommitted && !isMysql ? `BEGIN ${level}` : 'BEGIN')).command === 'BEGIN';
+      },
+      commit: async () => assertCommitted((await send('COMMIT')).command),
+      findBatchCommit: () => {
+        const batch = isRealBegin ? (this.client.batchOf?.(raw, plain) ?? null) : null;
+        return batch && ((statements) => batch([...statements, { text: 'COMMIT', values: [] }]).then(assertCommitted));
       },
       rollBack: () => send('ROLLBACK'),
       resumeTransaction: () => this.watches.get(raw)?.watch.resume() === true,
@@ -154,6 +158,11 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
       },
     };
   }
+}
+
+/** After a failed statement, PostgreSQL answers COMMIT with a rollback and no error. */
+function assertCommitted(answer: string | undefined): void {
+  if (answer === 'ROLLBACK') throw new Error('The database has rolled the scope back after an error.');
 }
 
 /** Without a listener, a connection that is lost between two statements would end the process. */

@@ -1,0 +1,44 @@
+import { hasMethod, propertyOf } from '../driver-types.js';
+import { ignore } from './pool.js';
+import type { Batched } from './pool.js';
+
+/** The part of pg's protocol that pg-cursor uses, too. */
+interface Protocol {
+  readonly stream: { cork?(): void; uncork?(): void };
+  parse(query: { readonly text: string }): void;
+  bind(config: { readonly values: readonly unknown[] }): void;
+  execute(config: object): void;
+  sync(): void;
+}
+
+/** The native client has no protocol, and one in pipeline mode takes only pg's own queries. */
+export function takesBatches(client: object): boolean {
+  return hasMethod(propertyOf(client, 'connection'), 'parse') && propertyOf(client, 'pipeline') !== true;
+}
+
+/** Sends statements without results in one round trip. After an error, the server skips the rest. Resolves to its last answer. */
+export function sendBatch(client: { query(query: object): unknown }, statements: readonly Batched[]): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let answer = '';
+    const batch = {
+      text: statements.map(({ text }) => text).join('; '),
+      // pg and tracers replace this callback with one of their own.
+      callback: (error: unknown): void => (error === null ? resolve(answer) : reject(error)),
+      submit(protocol: Protocol): void {
+        protocol.stream.cork?.();
+        for (const { text, values } of statements) {
+          protocol.parse({ text });
+          protocol.bind({ values });
+          protocol.execute({});
+        }
+        protocol.sync();
+        protocol.stream.uncork?.();
+      },
+      handleCommandComplete: ({ text }: { readonly text: string }): void => void (answer = text),
+      handleDataRow: ignore,
+      handleError: (error: unknown): void => batch.callback(error),
+      handleReadyForQuery: (): void => batch.callback(null),
+    };
+    client.query(batch);
+  });
+}
