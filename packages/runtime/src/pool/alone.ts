@@ -20,7 +20,9 @@ export function findProcessPool(): Pool | null {
   return known.used ?? (isTestRun ? null : known.joined);
 }
 
-export function notesIn(pool: Pool, mayGather = false): (ids: readonly string[]) => void {
+export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
+  // A note that waits may follow the close of its pool. Prisma and MongoDB would connect again, and Jest fails on a late warning.
+  const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
   const alone = (work: Work): Promise<void> => runAlone(pool, work);
   return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });
 }

@@ -216,7 +216,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       this.sends.add([message], null);
     };
     if (rows.length > 0)
-      outside(() => void this.outer.run(outer, (handle) => insertRows(handle, rows)).catch(onFailure));
+      void outside(() => this.outer.run(outer, (handle) => insertRows(handle, rows)).catch(onFailure));
     const afterCommit = async (): Promise<void> => {
       if (stored !== null) this.sends.add([this.isOpen ? message : logged(message)], stored);
       await this.sends.made;
@@ -228,7 +228,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private requestCommit(isSynchronous = false): void {
     const committing: Promise<void> = this.inTurn(async () => {
       if (this.waiting.length === 0) return;
-      await (isSynchronous ? new Promise((resolve) => setImmediate(resolve)) : undefined);
+      await (isSynchronous ? new Promise<void>((resolve) => setImmediate(resolve)) : Promise.resolve());
       await this.commit(null).catch(ignore);
     }).then(() => {
       if (this.committing === committing) this.committing = null;
