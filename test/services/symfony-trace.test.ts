@@ -50,28 +50,31 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       return [...new Map(records.map((record) => [record.id, record])).values()];
     }
 
-    it.each(['dualPublish', 'storeOnly'])('record the same steps with %s off and on', async (stage) => {
-      const common = {
-        site: expect.stringMatching(/scenario-\d+\.php:\d+$/) as string,
-        events: ['Acme\\Shop\\Message\\OrderPlaced'],
-        outcome: 'returned',
-        statements: [{ text: expect.stringMatching(/^INSERT INTO purchase .*\(\?\)$/) as string, isWrite: true }],
-      };
-      const messages = (state: object): object[] =>
-        ['async', 'Acme\\Shop\\Bus\\EventBus::publish'].map((destination) => ({ destination, ...state }));
-      expect(await trace(place(stage), off)).toMatchObject([
-        { ...common, scope: 'off', transactionMs: null, messages: messages({ isSent: true, isStored: false }) },
-      ]);
-      expect([shop.sent().length, await shop.rows()]).toEqual([2, []]);
-      expect(await trace(place(stage, 2))).toMatchObject([
-        {
-          ...common,
-          scope: 'on',
-          transactionMs: expect.any(Number) as number,
-          messages: messages({ isSent: stage === 'dualPublish', isStored: true }),
-        },
-      ]);
-    });
+    it.each(['dualPublish', 'storeOnly', 'quiet()->dualPublish', 'quiet()->storeOnly'])(
+      'record the same steps with %s off and on',
+      async (stage) => {
+        const common = {
+          site: expect.stringMatching(/scenario-\d+\.php:\d+$/) as string,
+          events: ['Acme\\Shop\\Message\\OrderPlaced'],
+          outcome: 'returned',
+          statements: [{ text: expect.stringMatching(/^INSERT INTO purchase .*\(\?\)$/) as string, isWrite: true }],
+        };
+        const messages = (state: object): object[] =>
+          ['async', 'Acme\\Shop\\Bus\\EventBus::publish'].map((destination) => ({ destination, ...state }));
+        expect(await trace(place(stage), off)).toMatchObject([
+          { ...common, scope: 'off', transactionMs: null, messages: messages({ isSent: true, isStored: false }) },
+        ]);
+        expect([shop.sent().length, await shop.rows()]).toEqual([2, []]);
+        expect(await trace(place(stage, 2))).toMatchObject([
+          {
+            ...common,
+            scope: 'on',
+            transactionMs: expect.any(Number) as number,
+            messages: messages({ isSent: stage.endsWith('dualPublish'), isStored: true }),
+          },
+        ]);
+      },
+    );
 
     it('keep values out of a record', async () => {
       const literals =

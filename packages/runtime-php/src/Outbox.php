@@ -11,6 +11,9 @@ use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\QuietPublish;
+use App\Outbox\Runtime\Scope\QuietScope;
+use App\Outbox\Runtime\Scope\QuietScopes;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use App\Outbox\Runtime\Scope\ScopeSwitch;
@@ -20,6 +23,7 @@ use App\Outbox\Runtime\Storage\OutboxMessageFactory;
 use App\Outbox\Runtime\Storage\OutboxRepository;
 use App\Outbox\Runtime\Storage\WrittenEntities;
 use App\Outbox\Runtime\Trace\RowCheck;
+use App\Outbox\Runtime\Trace\TracedMessage;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
@@ -42,6 +46,7 @@ class Outbox implements OutboxInterface
         private ?WrittenEntities $written = null,
         private ?ScopeSwitch $switch = null,
         private ?RowCheck $rowCheck = null,
+        private ?QuietScopes $quietScopes = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -65,6 +70,34 @@ class Outbox implements OutboxInterface
         }
 
         return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
+    }
+
+    /**
+     * Returns a scope that rolls nothing back, and sends each message where it is dispatched.
+     *
+     * @param bool           $together      stores all messages with the write, and sends them when the scope ends
+     * @param class-string[] $afterFlush    messages that are dispatched before the flush of their data, and wait for it
+     * @param bool           $inTransaction a caller may have a transaction open, for whose commit the messages wait
+     * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
+     * @param bool           $hold          false commits each write at once, for work that others observe
+     */
+    public function quiet(
+        bool $together = false,
+        array $afterFlush = [],
+        bool $inTransaction = false,
+        bool $withdraw = false,
+        bool $hold = true,
+    ): QuietScope {
+        $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
+            $scope = $this->scope($messageClasses, $alsoSends, false);
+            $scope->quiet = $quiet;
+            $scope->joinsDeferred = [] === $messageClasses;
+            $scope->delete = fn(array $ids) => $this->legacyNotes?->withdraw($ids);
+
+            return $this->run($scope, $work, false, false);
+        };
+
+        return QuietScope::create($run, $together, $afterFlush, $inTransaction, $withdraw, $hold);
     }
 
     public function dualPublish(
@@ -93,17 +126,19 @@ class Outbox implements OutboxInterface
         $tracer = $this->scopes->tracer;
         $traced = array_map(static fn(object $message) => $tracer->addMessage($message, "$port::$method"), $messages);
         if ($this->isOff) {
+            $this->commitQuietScope();
             $tracer->send($traced, static fn() => $service->$method(...array_values($messages)));
 
             return;
         }
-        $this->scopes->capturePortCall(
+        $this->capturePortCall(
             $messages,
             // A port that returns may have swallowed an error, so only its failure is noted on the row.
-            fn(object $message): Envelope => $this->insert(
+            fn(object $message, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($message),
                 Destination::port($port, $method),
                 false,
+                $isQuiet,
             ),
             static fn(array $messages) => $service->$method(...$messages),
             $traced,
@@ -114,17 +149,19 @@ class Outbox implements OutboxInterface
     {
         $traced = [$this->scopes->tracer->addMessage($arguments, $route, ClientCall::class)];
         if (null === $this->scopes->findListing(ClientCall::class)) {
+            $this->commitQuietScope();
             $this->scopes->tracer->send($traced, static fn() => ClientCall::invoke($client, $method, $arguments));
 
             return;
         }
         $stamp = new EventIdStamp();
-        $this->scopes->capturePortCall(
+        $this->capturePortCall(
             [ClientCall::create($client, $arguments, $stamp->getEventId())],
-            fn(ClientCall $call): Envelope => $this->insert(
+            fn(ClientCall $call, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($call, [$stamp]),
                 Destination::port($route, 'send'),
                 false,
+                $isQuiet,
             ),
             static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
             $traced,
@@ -145,6 +182,7 @@ class Outbox implements OutboxInterface
 
     public function commitSoFar(): void
     {
+        $this->commitQuietScope();
         if (!$this->isOff) {
             $this->scopes->commitSoFar();
         }
@@ -157,11 +195,57 @@ class Outbox implements OutboxInterface
     public function afterCommit(callable $call): void
     {
         $run = fn() => $this->scopes->tracer->untraced($call);
+        $this->commitQuietScope();
         if ($this->isOff) {
             $run();
         } else {
             $this->scopes->afterCommit($run);
         }
+    }
+
+    private function commitQuietScope(): void
+    {
+        if (null !== $this->quietScopes?->current()) {
+            $this->quietScopes->commitAndSend();
+        }
+    }
+
+    /**
+     * @param object[]                  $messages
+     * @param array<TracedMessage|null> $traced   with the keys of $messages
+     */
+    private function capturePortCall(array $messages, \Closure $store, \Closure $send, array $traced): void
+    {
+        $current = $this->quietScopes?->current();
+        if (null === $current) {
+            $this->scopes->capturePortCall($messages, $store, $send, $traced);
+
+            return;
+        }
+        [$messages, $traced, $tracer, $ids] = [
+            array_values($messages),
+            array_values($traced),
+            $this->scopes->tracer,
+            [],
+        ];
+        $scope = ([] === $messages ? null : $this->scopes->findListing($messages[0])) ?? $current;
+        $storeOne = static function (object $message, int $key) use ($store, $tracer, $traced, &$ids): string {
+            $tracer->linkRow($traced[$key], $envelope = $store($message, true));
+
+            return $ids[] = $envelope->last(EventIdStamp::class)->getEventId();
+        };
+        $sendAll = function (array $messages) use ($send, $tracer, $traced, &$ids): void {
+            try {
+                $tracer->send($traced, static fn() => $send($messages));
+            } catch (\Throwable $error) {
+                $this->legacySends?->noteFailed($ids);
+
+                throw $error;
+            }
+        };
+        $this->quietScopes->publish(
+            QuietPublish::create($scope, $messages, $storeOne, $scope->alsoSends ? $sendAll : null),
+        );
     }
 
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
@@ -173,6 +257,7 @@ class Outbox implements OutboxInterface
                 $this->isOff,
                 fn(): mixed => match (true) {
                     $this->isOff => $this->scopes->runWithoutScope($work),
+                    null !== $scope->quiet => $this->quietScopes->run($scope, $work),
                     $keep => $this->scopes->runAndKeep($scope, $work, $readCommitted),
                     default => $this->scopes->run($scope, $work, false, $readCommitted),
                 },
@@ -192,21 +277,26 @@ class Outbox implements OutboxInterface
             $alsoSends,
             $logSendErrors,
             $this->transactions,
-            fn(Envelope $envelope, array $transports): Envelope => $this->insert(
+            fn(Envelope $envelope, array $transports, bool $isQuiet = false): Envelope => $this->insert(
                 $envelope,
                 Destination::transports($transports),
                 $alsoSends,
+                $isQuiet,
             ),
         );
     }
 
-    private function insert(Envelope $envelope, Destination $destination, bool $alsoSends): Envelope
-    {
+    /** @param bool $isQuiet a failure does not fail the transaction */
+    private function insert(
+        Envelope $envelope,
+        Destination $destination,
+        bool $alsoSends,
+        bool $isQuiet = false,
+    ): Envelope {
         $notes = $this->legacyNotes;
         $note = $alsoSends && null !== $notes && [] !== $destination->transports ? LegacyNotes::NOT_CONFIRMED : null;
-        $stamp = $this->transactions->storeMessage(
-            fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note),
-        );
+        $insert = fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note);
+        $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
             $stamp,
             $destination->transports,

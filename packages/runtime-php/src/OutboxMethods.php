@@ -10,8 +10,9 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
 /**
  * What application code calls to store messages. The container provides Outbox; tests can use Testing\InMemoryOutbox.
  *
- * afterCommit() is not declared, so that an implementation without it still loads.
+ * Outbox describes quiet() and afterCommit(). They are not declared, so that an implementation without them loads.
  *
+ * @method Scope\QuietScope quiet($together=false, $afterFlush=[], $inTransaction=false, $withdraw=false, $hold=true)
  * @method void afterCommit(callable $call)
  */
 interface OutboxMethods

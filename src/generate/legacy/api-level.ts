@@ -51,7 +51,12 @@ const PHP: readonly Sign[] = [
   [3, ['Routing/Whitelist', 'Storage/OutboxMessageFactory'], /findMapping/],
   [3, ['Messenger/ReceivedEventIds'], /function share/],
   [4, ['Outbox', 'Scope/Scopes'], /function afterCommit\(/],
-  [5, ['Outbox'], /\$quiet\b|function quiet/],
+  [5, ['Outbox'], /function quiet\(/],
+  [5, ['Scope/Scopes'], /function runJoined\(/],
+  [5, ['Scope/Scope'], /QuietScope/],
+  [5, ['Doctrine/Transactions'], /function undoOnError\(/],
+  [5, ['Storage/LegacyNotes'], /function withdraw\(/],
+  [5, ['Messenger/OutboxMiddleware', 'Messenger/OutboxSendersLocator'], /QuietSenders/],
 ];
 
 /** Returns the files that keep the code below a level. A missing file does not, since it would be written as it is today. */

@@ -142,6 +142,26 @@ final class Transactions
         }
     }
 
+    /** Runs $work so that its failure leaves an open transaction usable. */
+    public function undoOnError(callable $work): mixed
+    {
+        $connection = $this->entityManager->getConnection();
+        if (!$connection->isTransactionActive()) {
+            return $work();
+        }
+        $connection->createSavepoint('outbox_row');
+        try {
+            $result = $work();
+        } catch (\Throwable $error) {
+            $connection->rollbackSavepoint('outbox_row');
+
+            throw $error;
+        }
+        $connection->releaseSavepoint('outbox_row');
+
+        return $result;
+    }
+
     /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */
     public function cover(object $transport): bool
     {

@@ -4,10 +4,12 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Messenger;
 
+use App\Outbox\Runtime\Scope\QuietScopes;
 use App\Outbox\Runtime\Scope\Scopes;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Middleware\StackMiddleware;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 
 /**
@@ -15,11 +17,16 @@ use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
  */
 final class OutboxMiddleware implements MiddlewareInterface
 {
+    /** How many dispatches are running. */
+    private int $depth = 0;
+
     public function __construct(
         private Scopes $scopes,
         private Transports $transports,
         private ReceivedEventIds $receivedIds,
         private ?MiddlewareInterface $inner = null,
+        private ?QuietScopes $quietScopes = null,
+        private ?QuietSenders $quietSenders = null,
     ) {}
 
     public function handle(Envelope $envelope, StackInterface $stack): Envelope
@@ -32,16 +39,38 @@ final class OutboxMiddleware implements MiddlewareInterface
             $this->scopes->tracer->noteDispatch($envelope, $this->transports->reachesBroker($envelope));
         }
         if ($this->wouldLeaveScope($envelope)) {
+            if ($this->depth > 0 && null !== $this->inner && $this->quietSenders?->isActive()) {
+                $this->quietSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone($send);
+            }
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }
+        ++$this->depth;
         try {
             return $this->receivedIds->during(
                 $envelope,
                 fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack),
             );
         } finally {
+            $this->quietSenders?->postponed->offsetUnset($envelope->getMessage());
+            if (0 === --$this->depth) {
+                $this->quietScopes?->withdrawPostponed();
+            }
             $this->scopes->sendCommitted();
         }
+    }
+
+    /** Queues the send of a message that a quiet scope has stored, where Messenger would have queued the message. */
+    private function postpone(\Closure $send): void
+    {
+        $sender = new class implements MiddlewareInterface {
+            public function handle(Envelope $envelope, StackInterface $stack): Envelope
+            {
+                $envelope->getMessage()();
+
+                return $envelope;
+            }
+        };
+        $this->inner->handle(new Envelope($send, [new DispatchAfterCurrentBusStamp()]), new StackMiddleware($sender));
     }
 
     /**
@@ -50,7 +79,8 @@ final class OutboxMiddleware implements MiddlewareInterface
      */
     private function wouldLeaveScope(Envelope $envelope): bool
     {
-        if (null === $envelope->last(DispatchAfterCurrentBusStamp::class) || !$this->scopes->isOpen()) {
+        $isInScope = $this->scopes->isOpen() || $this->quietSenders?->isActive();
+        if (null === $envelope->last(DispatchAfterCurrentBusStamp::class) || !$isInScope) {
             return false;
         }
 

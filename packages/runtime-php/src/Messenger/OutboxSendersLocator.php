@@ -21,12 +21,14 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         private SendersLocatorInterface $outboxSenders,
         private Scopes $scopes,
         private LegacySends $legacySends,
+        private ?QuietSenders $quietSenders = null,
     ) {}
 
     public function getSenders(Envelope $envelope): iterable
     {
         if (
             !$this->scopes->isOpen() &&
+            !$this->quietSenders?->isActive() &&
             !$this->legacySends->isWatching($envelope) &&
             !$this->scopes->tracer->isTracing($envelope->getMessage())
         ) {
@@ -45,9 +47,12 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         foreach ($brokers ?: ($this->legacySends->isWatching($envelope) ? $senders : []) as $name => $sender) {
             $senders[$name] = CapturingSender::create(
                 $sender,
-                fn(Envelope $sent): Envelope => $this->scopes->isOpen() && [] !== $names
-                    ? $this->scopes->captureSend($sent, $sender, (string) $name, $names)
-                    : $this->sendNow($sent, $sender, (string) $name),
+                fn(Envelope $sent): Envelope => match (true) {
+                    [] === $names => $this->sendNow($sent, $sender, (string) $name),
+                    $this->scopes->isOpen() => $this->scopes->captureSend($sent, $sender, (string) $name, $names),
+                    $this->quietSenders?->isActive() => $this->quietSenders->send($sent, $brokers, (string) $name),
+                    default => $this->sendNow($sent, $sender, (string) $name),
+                },
             );
         }
 

@@ -27,6 +27,12 @@ final class Scope
     /** Commits the flush that waits for this scope, if one does. */
     public ?\Closure $commitFlush = null;
 
+    /** The options of a quiet scope. */
+    public ?QuietScope $quiet = null;
+
+    /** Of a quiet scope: deletes the outbox rows with these ids. */
+    public ?\Closure $delete = null;
+
     /** @param class-string[] $messageClasses */
     private function __construct(
         public array $messageClasses,

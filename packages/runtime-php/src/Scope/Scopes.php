@@ -5,6 +5,8 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Scope;
 
 use App\Outbox\EventIdStamp;
+use App\Outbox\Runtime\Doctrine\HeldTransaction;
+use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\Messenger\CapturingSender;
 use App\Outbox\Runtime\Messenger\DeduplicationLocks;
 use App\Outbox\Runtime\Trace\TracedMessage;
@@ -29,6 +31,12 @@ final class Scopes
 
     public Tracer $tracer;
 
+    /** @var list<Scope> the quiet scopes around the open ones, innermost first */
+    public array $quiet = [];
+
+    /** What those have not committed yet. */
+    public ?HeldTransaction $held = null;
+
     public function __construct(
         private LegacySends $legacySends,
         private DeduplicationLocks $locks,
@@ -47,7 +55,7 @@ final class Scopes
     /** Returns the innermost scope that lists the message, or the class. */
     public function findListing(object|string $message): ?Scope
     {
-        foreach ($this->open as $scope) {
+        foreach ([...$this->open, ...$this->quiet] as $scope) {
             if ($scope->lists($message)) {
                 return $scope;
             }
@@ -59,7 +67,9 @@ final class Scopes
     public function run(Scope $scope, callable $work, bool $ownsEntities = false, bool $readCommitted = false): mixed
     {
         $this->sendCommitted();
-        $result = $this->runInTransaction($scope, $work, $ownsEntities, $readCommitted);
+        $run = fn(): mixed => $this->runInTransaction($scope, $work, $ownsEntities, $readCommitted);
+        // A quiet scope further out must not delay this one's commit.
+        $result = null === $this->held ? $run() : $this->held->run(false, $run);
         if ($this->isOpen()) {
             $this->handOver($scope, $this->open[0]);
         } elseif ($scope->transactions->level() > 0) {
@@ -69,6 +79,16 @@ final class Scopes
         }
 
         return $result;
+    }
+
+    /** Runs a quiet scope as a part of the open one, without a savepoint. */
+    public function runJoined(Scope $scope, callable $work): mixed
+    {
+        try {
+            return $this->runInside($scope, $work);
+        } finally {
+            $this->handOver($scope, $this->open[0]);
+        }
     }
 
     /** Like run(), but an error of $work is thrown after the commit of what it has done. */
@@ -169,13 +189,15 @@ final class Scopes
     /** @param SenderInterface[] $senders */
     public function joinsDeferred(array $senders): bool
     {
-        return \in_array(true, array_column($this->open, 'joinsDeferred'), true) &&
+        $scopes = [...$this->open, ...$this->quiet];
+
+        return \in_array(true, array_column($scopes, 'joinsDeferred'), true) &&
             [] !== $senders &&
             $senders ===
                 array_filter(
                     $senders,
                     fn(object $sender): bool => $sender instanceof CapturingSender &&
-                        $this->open[0]->transactions->cover($sender->transport),
+                        $scopes[0]->transactions->cover($sender->transport),
                 );
     }
 
@@ -264,11 +286,22 @@ final class Scopes
         });
     }
 
+    /** @param list<DeferredSend> $sends are left to sendCommitted() */
+    public function sendAfterCommit(Transactions $transactions, array $sends): void
+    {
+        $this->waiting[] = $scope = Scope::withoutMessages($transactions);
+        $scope->sends = $sends;
+    }
+
     /**
      * Sends what waited for a caller's transaction, if that has ended. Errors are logged: the scope has long returned.
      */
     public function sendCommitted(): void
     {
+        // A quiet scope calls this when it has committed.
+        if ([] !== $this->quiet) {
+            return;
+        }
         while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
             $this->send(array_shift($this->waiting)->sends, [], false);
         }
@@ -380,6 +413,17 @@ final class Scopes
      */
     private function send(array $sends, array $committed, bool $mayThrow): void
     {
+        if ([] !== $sends && null !== $this->held) {
+            // The commit of a flush with #[BeforeCommit] listeners may be held, and what a port writes must not be.
+            [$held, $quiet, $this->held, $this->quiet] = [$this->held, $this->quiet, null, []];
+            try {
+                $held->run(false, fn() => $this->send($sends, $committed, $mayThrow));
+            } finally {
+                [$this->held, $this->quiet] = [$held, $quiet];
+            }
+
+            return;
+        }
         $thrown = null;
         $rolledBack = null;
         foreach ($sends as $send) {
@@ -408,7 +452,7 @@ final class Scopes
      *
      * @return string[]
      */
-    private function findRolledBack(array $sends, array $committed): array
+    public function findRolledBack(array $sends, array $committed): array
     {
         $ids = array_merge(...array_map(static fn(DeferredSend $send): array => $send->rowIds, $sends));
         $unsure = array_diff(array_unique(array_filter($ids)), array_keys($committed));

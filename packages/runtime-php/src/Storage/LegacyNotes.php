@@ -28,6 +28,19 @@ final class LegacyNotes
     ) {}
 
     /**
+     * Deletes the rows of messages that were not sent, unless a relay has sent them since.
+     *
+     * @param string[] $ids
+     */
+    public function withdraw(array $ids): void
+    {
+        $table = $this->sql->table(self::TABLE);
+        $this->entityManager
+            ->getConnection()
+            ->executeStatement("DELETE FROM $table WHERE id IN ({$this->sql->ids($ids)}) AND status <> 'sent'");
+    }
+
+    /**
      * Skips the rows that a relay holds or has tried. Call it outside any transaction.
      *
      * @param string[] $ids

@@ -45,6 +45,12 @@ final class InMemoryOutbox implements OutboxInterface
         return $envelope;
     }
 
+    /** Takes the options of Outbox::quiet(), which change nothing here. */
+    public function quiet(mixed ...$options): self
+    {
+        return $this;
+    }
+
     public function dualPublish(
         array $messageClasses,
         callable $work,

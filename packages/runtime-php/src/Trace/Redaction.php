@@ -10,13 +10,13 @@ final class Redaction
     private const MAX_DEPTH = 4;
 
     private const MYSQL_TEXT = <<<'REGEX'
-        `[^`]*+`(*SKIP)(*FAIL) | '(?:[^'\\]++|\\.|'')*+'? | "(?:[^"\\]++|\\.|"")*+"? | (?<comment>(?:\#|--\s)[^\n]*+)
-        REGEX;
+    `[^`]*+`(*SKIP)(*FAIL) | '(?:[^'\\]++|\\.|'')*+'? | "(?:[^"\\]++|\\.|"")*+"? | (?<comment>(?:\#|--\s)[^\n]*+)
+    REGEX;
 
     private const STANDARD_TEXT = <<<'REGEX'
-        "[^"]*+"(*SKIP)(*FAIL) | \bE'(?:[^'\\]++|\\.|'')*+'? | '(?:[^']++|'')*+'?
-        | (?<tag>\$(?:[a-z_]\w*)?\$).*?(?:\k<tag>|\z) | (?<comment>--[^\n]*+)
-        REGEX;
+    "[^"]*+"(*SKIP)(*FAIL) | \bE'(?:[^'\\]++|\\.|'')*+'? | '(?:[^']++|'')*+'?
+    | (?<tag>\$(?:[a-z_]\w*)?\$).*?(?:\k<tag>|\z) | (?<comment>--[^\n]*+)
+    REGEX;
 
     public static function statement(string $sql, bool $isMysql): string
     {

@@ -21,12 +21,8 @@ final class TraceRecord
     private ?float $transactionMs = null;
 
     /** @param list<class-string> $events */
-    private function __construct(
-        public array $events,
-        private bool $isOff,
-        public string $site,
-        private string $caller,
-    ) {
+    private function __construct(public array $events, private bool $isOff, public string $site, private string $caller)
+    {
         $this->id = bin2hex(random_bytes(8));
     }
 

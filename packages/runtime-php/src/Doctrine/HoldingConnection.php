@@ -1,0 +1,140 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Doctrine;
+
+use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
+use Doctrine\DBAL\Driver\Connection as DriverConnection;
+use Doctrine\DBAL\Driver\Middleware\AbstractConnectionMiddleware;
+use Doctrine\DBAL\Driver\Middleware\AbstractStatementMiddleware;
+use Doctrine\DBAL\Driver\Result;
+use Doctrine\DBAL\Driver\Statement;
+use Doctrine\DBAL\TransactionIsolationLevel;
+
+/** @internal puts a HeldTransaction between DBAL and its driver while a quiet scope is open */
+final class HoldingConnection
+{
+    /**
+     * Calls $work with a HeldTransaction, which holds nothing before DBAL 3.3.
+     *
+     * @param \Closure(HeldTransaction): mixed $work
+     */
+    public static function during(Connection $connection, Sql $sql, \Closure $work): mixed
+    {
+        $driver = self::findDriver($connection);
+        if (null === $driver) {
+            return $work(HeldTransaction::create(null, false, false));
+        }
+        $held = HeldTransaction::create($driver, $sql->isPostgresql(), $connection->isTransactionActive());
+        // Only DBAL keeps the wrapper alive, so that close() and exit() commit through its destructor.
+        $wrapper = \WeakReference::create(self::replace($connection, $driver, self::wrap($driver, $held)));
+        try {
+            return $work($held);
+        } finally {
+            $held->end();
+            if (null !== $wrapper->get()) {
+                self::replace($connection, $wrapper->get(), $driver);
+            }
+        }
+    }
+
+    private static function findDriver(Connection $connection): ?DriverConnection
+    {
+        if (!class_exists(AbstractConnectionMiddleware::class)) {
+            return null;
+        }
+        try {
+            if ($connection instanceof PrimaryReadReplicaConnection) {
+                $connection->ensureConnectedToPrimary();
+            }
+            $connection->getNativeConnection();
+        } catch (\Throwable) {
+            // The work meets this error in its own place.
+            return null;
+        }
+
+        // A serialization failure has to reach the code that commits, which may retry.
+        return TransactionIsolationLevel::SERIALIZABLE === $connection->getTransactionIsolation()
+            ? null
+            : (fn() => $this->_conn)->call($connection);
+    }
+
+    /** DBAL has no public way to add a middleware to a connection. */
+    private static function replace(Connection $connection, DriverConnection $old, DriverConnection $new): object
+    {
+        $swap = static fn(?object $each): ?object => $each === $old ? $new : $each;
+        (function () use ($swap): void {
+            $this->_conn = $swap($this->_conn);
+            if ($this instanceof PrimaryReadReplicaConnection) {
+                $this->connections = array_map($swap, $this->connections);
+            }
+        })->call($connection);
+
+        return $new;
+    }
+
+    /** The signatures fit both DBAL 3 and 4. */
+    private static function wrap(DriverConnection $driver, HeldTransaction $held): DriverConnection
+    {
+        return new class ($driver, $held) extends AbstractConnectionMiddleware {
+            public function __construct(DriverConnection $driver, private HeldTransaction $held)
+            {
+                parent::__construct($driver);
+            }
+
+            public function __destruct()
+            {
+                $this->held->end();
+            }
+
+            public function prepare(string $sql): Statement
+            {
+                return new class (parent::prepare($sql), $sql, $this->held) extends AbstractStatementMiddleware {
+                    public function __construct(Statement $inner, private string $sql, private HeldTransaction $held)
+                    {
+                        parent::__construct($inner);
+                    }
+
+                    public function execute($params = null): Result
+                    {
+                        $arguments = \func_get_args();
+
+                        return $this->held->onStatement($this->sql, fn() => parent::execute(...$arguments));
+                    }
+                };
+            }
+
+            public function query(string $sql): Result
+            {
+                return $this->held->onStatement($sql, fn() => parent::query($sql));
+            }
+
+            public function exec(string $sql): int
+            {
+                return (int) $this->held->onStatement($sql, fn() => parent::exec($sql));
+            }
+
+            public function lastInsertId($name = null): int|string
+            {
+                return $this->held->insertId ?? parent::lastInsertId(...\func_get_args());
+            }
+
+            public function beginTransaction(): void
+            {
+                $this->held->onBegin(fn() => parent::beginTransaction());
+            }
+
+            public function commit(): void
+            {
+                $this->held->onCommit(fn() => parent::commit());
+            }
+
+            public function rollBack(): void
+            {
+                $this->held->onRollBack(fn() => parent::rollBack());
+            }
+        };
+    }
+}

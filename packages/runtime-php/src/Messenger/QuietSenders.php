@@ -1,0 +1,100 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\QuietPublish;
+use App\Outbox\Runtime\Scope\QuietScopes;
+use App\Outbox\Runtime\Scope\Scope;
+use App\Outbox\Runtime\Scope\Scopes;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/** @internal stands in for Messenger's transports in a quiet scope */
+final class QuietSenders
+{
+    /** @var \WeakMap<object, \Closure> by message, how Messenger postpones its send */
+    public \WeakMap $postponed;
+
+    public function __construct(
+        private QuietScopes $quietScopes,
+        private Scopes $scopes,
+        private LegacySends $legacySends,
+        private DeduplicationLocks $locks,
+    ) {
+        $this->postponed = new \WeakMap();
+    }
+
+    /**
+     * Takes an envelope in place of one of its transports. A listed one goes to all of them at the turn of the last.
+     *
+     * @param array<array-key, SenderInterface> $brokers by name
+     */
+    public function send(Envelope $envelope, array $brokers, string $transport): Envelope
+    {
+        $listing = $this->scopes->findListing($envelope->getMessage());
+        if (null !== $listing) {
+            return $transport === (string) array_key_last($brokers)
+                ? $this->publish($listing, $envelope, $brokers)
+                : $envelope;
+        }
+        [$scope, $sender, $tracer] = [$this->quietScopes->current(), $brokers[$transport], $this->scopes->tracer];
+        $traced = $tracer->addMessage($envelope->getMessage(), $transport);
+        if (!$scope->transactions->cover($sender)) {
+            $tracer->linkRow($traced, $envelope);
+            $send = fn(): Envelope => $this->legacySends->send($envelope, $sender, $transport);
+
+            return $this->quietScopes->commitAndSend(static fn() => $tracer->send([$traced], $send)) ?? $envelope;
+        }
+        $insert = static function (object $message) use (&$envelope, $tracer, $traced, $sender): void {
+            $envelope = $tracer->sendInTransaction($traced, self::withMessage($envelope, $message), $sender);
+        };
+        $this->quietScopes->publish(QuietPublish::create($scope, [$envelope->getMessage()], $insert, null));
+
+        return $envelope;
+    }
+
+    public function isActive(): bool
+    {
+        return null !== $this->quietScopes->current();
+    }
+
+    /** @param array<array-key, SenderInterface> $brokers */
+    private function publish(Scope $scope, Envelope $envelope, array $brokers): Envelope
+    {
+        [$message, $tracer] = [$envelope->getMessage(), $this->scopes->tracer];
+        $names = array_map('strval', array_keys($brokers));
+        $traced = array_map(static fn(string $name) => $tracer->addMessage($message, $name), $names);
+        $store = static function (object $message) use (&$envelope, $scope, $names, $tracer, $traced): string {
+            $envelope = ($scope->store)(self::withMessage($envelope, $message), $names, true);
+            foreach ($traced as $each) {
+                $tracer->linkRow($each, $envelope);
+            }
+
+            return $envelope->last(EventIdStamp::class)->getEventId();
+        };
+        $send = function (array $messages) use (&$envelope, $brokers, $names, $tracer, $traced): void {
+            $envelope = self::withMessage($envelope, $messages[0]);
+            foreach ($names as $index => $name) {
+                $sendOne = fn(): Envelope => $this->legacySends->send($envelope, $brokers[$name], $name);
+                $envelope = $tracer->send([$traced[$index]], $sendOne) ?? $envelope;
+            }
+        };
+        $publish = QuietPublish::create($scope, [$message], $store, $scope->alsoSends ? $send : null);
+        $publish->postpone = $this->postponed[$message] ?? null;
+        if (DeduplicationLocks::areTakenBy($envelope)) {
+            $publish->undo = fn() => $this->locks->release($envelope);
+        }
+        $this->quietScopes->publish($publish);
+
+        return $envelope;
+    }
+
+    private static function withMessage(Envelope $envelope, object $message): Envelope
+    {
+        return new Envelope($message, array_merge(...array_values($envelope->all())));
+    }
+}

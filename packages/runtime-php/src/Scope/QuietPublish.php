@@ -1,0 +1,60 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Scope;
+
+/** @internal one dispatch, or one call of a port, in a quiet scope */
+final class QuietPublish
+{
+    /** @var array<array-key, string> the rows that were stored, with the keys of $messages */
+    public array $rowIds = [];
+
+    /** Undoes what the dispatch did besides the send, if its work is rolled back. */
+    public ?\Closure $undo = null;
+
+    /** Hands a closure to Messenger, which calls it when the current message has been handled. */
+    public ?\Closure $postpone = null;
+
+    /** @param object[] $messages */
+    private function __construct(
+        public Scope $scope,
+        public array $messages,
+        public \Closure $store,
+        public ?\Closure $send,
+    ) {}
+
+    /**
+     * @param object[]                             $messages
+     * @param \Closure(object, array-key): ?string $store    returns the id of the outbox row, if it has made one
+     * @param (\Closure(object[]): mixed)|null     $send     null if storing is all
+     */
+    public static function create(Scope $scope, array $messages, \Closure $store, ?\Closure $send): self
+    {
+        return new self($scope, $messages, $store, $send);
+    }
+
+    public function waitsForFlushIn(Scope $scope): bool
+    {
+        foreach ($scope->quiet->afterFlush as $class) {
+            if ([] !== array_filter($this->messages, static fn(object $message): bool => $message instanceof $class)) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public function isStored(): bool
+    {
+        return \count($this->rowIds) === \count($this->messages);
+    }
+
+    /** Returns a later call of $send, with the messages as they are now. */
+    public function defer(\Closure $send, bool $logsErrors = false): DeferredSend
+    {
+        $rowIds = $this->rowIds + array_fill_keys(array_keys($this->messages), null);
+
+        return DeferredSend::create($this->messages, $rowIds, $send, $logsErrors);
+    }
+}

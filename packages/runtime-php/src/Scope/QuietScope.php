@@ -1,0 +1,72 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Scope;
+
+/**
+ * A scope that rolls nothing back. Each listed message is stored with the latest write, which then commits, and is sent
+ * where it is dispatched. Outbox::quiet() returns one, and describes its options.
+ */
+final class QuietScope
+{
+    /** @param class-string[] $afterFlush */
+    private function __construct(
+        private \Closure $run,
+        public bool $together,
+        public array $afterFlush,
+        public bool $inTransaction,
+        public bool $withdraw,
+        public bool $hold,
+    ) {}
+
+    /** @internal */
+    public static function create(\Closure $run, mixed ...$options): self
+    {
+        return new self($run, ...$options);
+    }
+
+    /**
+     * Stores and sends the listed messages that $work dispatches. A failure to store is only logged.
+     *
+     * @template T
+     *
+     * @param class-string[] $messageClasses
+     * @param callable(): T  $work
+     *
+     * @return T
+     */
+    public function dualPublish(array $messageClasses, callable $work): mixed
+    {
+        return ($this->run)($this, $messageClasses, true, $work);
+    }
+
+    /**
+     * Stores the listed messages that $work dispatches, and leaves them to the relay. A failure to store is thrown.
+     *
+     * @template T
+     *
+     * @param class-string[] $messageClasses
+     * @param callable(): T  $work
+     *
+     * @return T
+     */
+    public function storeOnly(array $messageClasses, callable $work): mixed
+    {
+        return ($this->run)($this, $messageClasses, false, $work);
+    }
+
+    /**
+     * Stores nothing: messages for `doctrine://` commit with the latest write.
+     *
+     * @template T
+     *
+     * @param callable(): T $work
+     *
+     * @return T
+     */
+    public function transactional(callable $work): mixed
+    {
+        return ($this->run)($this, [], false, $work);
+    }
+}

@@ -1,0 +1,251 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Scope;
+
+use App\Outbox\Runtime\Doctrine\HeldTransaction;
+use App\Outbox\Runtime\Doctrine\HoldingConnection;
+use App\Outbox\Runtime\Doctrine\Sql;
+use App\Outbox\Runtime\Doctrine\Transactions;
+use Doctrine\ORM\EntityManagerInterface;
+use Psr\Log\LoggerInterface;
+
+/** @internal runs quiet scopes: a publish is stored, the held write commits, and then the message is sent */
+final class QuietScopes
+{
+    /** @var list<array{QuietPublish, \Closure}> stored, and to be sent after the next commit */
+    private array $due = [];
+
+    /** @var array<int, QuietPublish> those that Messenger sends when the current message has been handled */
+    private array $postponed = [];
+
+    public function __construct(
+        private Scopes $scopes,
+        private Transactions $transactions,
+        private LegacySends $legacySends,
+        private UnflushedMessages $unflushed,
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private ?LoggerInterface $logger = null,
+    ) {}
+
+    /** Returns the innermost quiet scope, unless a scope that has a transaction of its own takes the messages. */
+    public function current(): ?Scope
+    {
+        return $this->scopes->isOpen() ? null : $this->scopes->quiet[0] ?? null;
+    }
+
+    public function run(Scope $scope, callable $work): mixed
+    {
+        if ($this->scopes->isOpen()) {
+            return $this->scopes->runJoined($scope, $work);
+        }
+        if (null !== $this->scopes->held) {
+            return $this->runHolding($scope, $work, $this->scopes->held);
+        }
+        $this->scopes->sendCommitted();
+
+        return HoldingConnection::during($this->entityManager->getConnection(), $this->sql, function (
+            HeldTransaction $held,
+        ) use ($scope, $work): mixed {
+            try {
+                return $this->runHolding($scope, $work, $this->scopes->held = $held);
+            } finally {
+                $this->scopes->held = null;
+                if (null !== $held->loss) {
+                    // It takes the lost changes for saved.
+                    $this->entityManager->close();
+                }
+            }
+        });
+    }
+
+    public function publish(QuietPublish $publish): void
+    {
+        $flushing = array_filter($this->scopes->quiet, [$publish, 'waitsForFlushIn']);
+        if ([] !== $flushing && 0 === end($flushing)->level && null === $publish->postpone) {
+            // In a loop, the batch before this one is complete.
+            $this->commitAndSend();
+            $later = $publish->defer(fn(array $messages) => $this->publishWithFlush($publish, $messages));
+            $this->unflushed->add(end($flushing), $this->scopes->held, static fn() => $later->send([]), $publish->undo);
+
+            return;
+        }
+        $this->store($publish);
+        $isTogether = $publish->scope->quiet->together;
+        if (null !== $publish->postpone) {
+            $this->postpone($publish);
+        } elseif ($this->waitsForCommit($publish)) {
+            $this->sendAfterCommit($publish);
+        } elseif (null !== $publish->send) {
+            $later = $isTogether ? $publish->defer($publish->send) : null;
+            $send = static fn() => null === $later ? ($publish->send)($publish->messages) : $later->send([]);
+            $this->due[] = [$publish, $send];
+        }
+        // A message for `doctrine://` has no outbox row, and nothing is sent for it.
+        $isDue = null !== $publish->send || [] !== $publish->rowIds;
+        if ($isDue && (!$isTogether || $this->transactions->level() > 0)) {
+            $this->commitAndSend();
+        }
+    }
+
+    /** Commits what is held and sends what waits for that. Then it runs $call, which is not part of the work. */
+    public function commitAndSend(?\Closure $call = null): mixed
+    {
+        [$open, $this->scopes->quiet] = [$this->scopes->quiet, []];
+        [$due, $this->due] = [$this->due, []];
+        $send = function () use (&$due, $call): mixed {
+            $this->scopes->sendCommitted();
+            for (; [] !== $due; array_shift($due)) {
+                $due[0][1]();
+            }
+
+            return $call?->__invoke();
+        };
+        try {
+            return null === $this->scopes->held ? $send() : $this->scopes->held->run(false, $send);
+        } catch (\Throwable $error) {
+            foreach ($due as [$publish]) {
+                $this->legacySends->noteFailed($publish->rowIds);
+                if ($publish->scope->quiet->withdraw) {
+                    $this->withdraw($publish);
+                }
+            }
+
+            throw $error;
+        } finally {
+            $this->scopes->quiet = $open;
+        }
+    }
+
+    /** Messenger drops the postponed messages of a handler that fails. */
+    public function withdrawPostponed(): void
+    {
+        [$dropped, $this->postponed] = [$this->postponed, []];
+        foreach ($dropped as $publish) {
+            $this->withdraw($publish);
+            $publish->undo?->__invoke();
+        }
+    }
+
+    private function runHolding(Scope $scope, callable $work, HeldTransaction $held): mixed
+    {
+        [$result, $error] = [null, null];
+        $scope->level = $this->transactions->level();
+        array_unshift($this->scopes->quiet, $scope);
+        try {
+            $result = $held->run($scope->quiet->hold, $work);
+        } catch (\Throwable $error) {
+        }
+        try {
+            $this->unflushed->endScope($scope, $error);
+        } finally {
+            array_shift($this->scopes->quiet);
+        }
+        // A send that fails now would have kept the work from getting as far as its own error.
+        $this->commitAndSend();
+
+        return null === $error ? $result : throw $error;
+    }
+
+    /** @param object[] $messages as they were at their dispatch */
+    private function publishWithFlush(QuietPublish $publish, array $messages): void
+    {
+        $publish->messages = $messages;
+        try {
+            $this->store($publish);
+        } catch (\Throwable $error) {
+            // Without the scope, the failed dispatch would have prevented the flush.
+            $this->scopes->held?->discard($error);
+
+            throw $error;
+        }
+        if ($publish->isStored() || null === $publish->send) {
+            $this->sendAfterCommit($publish);
+        } else {
+            $this->due[] = [$publish, static fn() => ($publish->send)($messages)];
+        }
+        if (null === $this->current()) {
+            $this->commitAndSend();
+        }
+    }
+
+    private function store(QuietPublish $publish): void
+    {
+        $held = $this->scopes->held;
+        foreach ($publish->messages as $key => $message) {
+            $insert = fn(): ?string => $this->transactions->undoOnError(
+                static fn(): ?string => ($publish->store)($message, $key),
+            );
+            try {
+                $id = null === $held ? $insert() : (null === $held->loss ? $held->join($insert) : throw $held->loss);
+                $publish->rowIds += null === $id ? [] : [$key => $id];
+            } catch (\Throwable $error) {
+                if (null === $publish->send || null !== $held?->loss) {
+                    throw $error;
+                }
+                $this->logger?->error('Could not store {class} in the outbox, so it is only sent: {error}', [
+                    'class' => get_debug_type($message),
+                    'error' => $error->getMessage(),
+                    'exception' => $error,
+                ]);
+            }
+        }
+    }
+
+    /** Only a row can tell later whether the transaction has committed. One that nobody expected may never do so. */
+    private function waitsForCommit(QuietPublish $publish): bool
+    {
+        $isExpected = 0 === $publish->scope->level || $publish->scope->quiet->inTransaction;
+
+        return $isExpected && $this->transactions->level() > 0 && $publish->isStored();
+    }
+
+    /** The work has gone on as if the message were sent, so a failure is logged and left to the relay. */
+    private function sendAfterCommit(QuietPublish $publish): void
+    {
+        $sends = null === $publish->send ? [] : [$publish->defer($publish->send, true)];
+        if (null !== $publish->undo && $publish->isStored()) {
+            $sends[] = DeferredSend::onRollback(reset($publish->messages), reset($publish->rowIds), $publish->undo);
+        }
+        $this->scopes->sendAfterCommit($this->transactions, $sends);
+    }
+
+    private function postpone(QuietPublish $publish): void
+    {
+        $this->postponed[spl_object_id($publish)] = $publish;
+        $mayRollBack = $this->transactions->level() > 0;
+        ($publish->postpone)(function () use ($publish, $mayRollBack): void {
+            unset($this->postponed[spl_object_id($publish)]);
+            if (null === $publish->send) {
+                return;
+            }
+            if ($publish->scope->quiet->inTransaction && $this->waitsForCommit($publish)) {
+                $this->sendAfterCommit($publish);
+
+                return;
+            }
+            $later = $publish->defer($publish->send);
+            $send = fn() => $later->send($mayRollBack ? $this->scopes->findRolledBack([$later], []) : []);
+            $this->due[] = [$publish, $send];
+            $this->commitAndSend();
+        });
+    }
+
+    private function withdraw(QuietPublish $publish): void
+    {
+        try {
+            if ([] !== $publish->rowIds) {
+                $delete = fn() => $this->transactions->undoOnError(fn() => ($publish->scope->delete)($publish->rowIds));
+                null === $this->scopes->held ? $delete() : $this->scopes->held->run(false, $delete);
+            }
+        } catch (\Throwable $error) {
+            $this->logger?->error('Could not withdraw the outbox rows {ids}, so the relay will send them: {error}', [
+                'ids' => implode(', ', $publish->rowIds),
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
+        }
+    }
+}
