@@ -1,5 +1,5 @@
 // Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/contributing.md.
-//   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--shrink 1] [--out <folder>]
+//   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--form default|closed|explicit] [--shrink 1] [--out <folder>]
 // `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -12,13 +12,14 @@ register('./test-hooks.mjs', import.meta.url);
 const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts');
 const batchSize = 100;
 
-const defaults = { count: '700', seed: '1', by: 'tool', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
+const defaults = { count: '700', seed: '1', by: 'tool', form: 'default', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
 const { values } = parseArgs({ options: Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }])) });
 if (!['tool', 'hand'].includes(values.by)) refuse(`--by is '${values.by}'. Give 'tool' or 'hand'.`);
+if (!['default', 'closed', 'explicit'].includes(values.form)) refuse(`--form is '${values.form}'. Give 'default', 'closed' or 'explicit'.`);
 for (const name of ['count', 'seed', 'shrink']) if (!/^\d+$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a whole number.`);
 
 const ask = await startKeeper();
-const setting = { php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, shrink: Number(values.shrink) };
+const setting = { php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
 const programs = programsFrom(Number(values.seed), Number(values.count));
 const reports = [];
 for (let first = 0; first < programs.length; first += batchSize) {
@@ -46,6 +47,7 @@ function print() {
   console.log(`${rewrites.length} generated, ${done.length} rewritten (${asked.length} after a question), ${comparisons} runs compared, ${failures.length} differences`);
   const lists = {
     'by codemod': done.flatMap(({ codemods }) => codemods),
+    protection: done.flatMap(({ protections }) => protections),
     questions: asked.flatMap(({ questions }) => questions),
     refused: rewrites.flatMap(({ refusal }) => refusal ?? []),
     differences: failures.map(({ rule }) => rule),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
-import { defaultShapes, type Program, type Statement } from '../oracle/php/grammar.js';
+import { outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -9,12 +9,21 @@ const setting = { php: php.url, serverUrl: postgres.url };
 /** Changes two variables between a write and a publish, and returns them. */
 const program: Program = {
   seed: 0,
-  callers: ['plain'],
+  callers: ['compensating'],
   body: [
     { kind: 'write', id: 's1', path: 'repository' },
     { kind: 'count', id: 's2' },
     { kind: 'variable', id: 's3', use: 'append' },
     { kind: 'publish', id: 's4', path: 'port', stamp: 'none', style: 'inline' },
+  ],
+};
+
+const direct: Program = {
+  seed: 1002,
+  callers: ['plain'],
+  body: [
+    { kind: 'write', id: 's1', path: 'direct' },
+    { kind: 'publish', id: 's2', path: 'direct', stamp: 'none', style: 'inline' },
   ],
 };
 
@@ -41,7 +50,7 @@ const between = (statement: Statement, seed: number): Program => ({
   body: program.body.toSpliced(1, 2, statement),
 });
 
-async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage'>): Promise<string[]> {
+async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage' | 'form'>): Promise<string[]> {
   const { failures } = await runBatch({ ...setting, by: 'tool', ...batch });
   return failures.map(({ rule }) => rule);
 }
@@ -51,30 +60,40 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
-      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 30)],
+      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 24)],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);
-    expect(done.length).toBeGreaterThanOrEqual(24);
-    expect(done.flatMap(({ codemods }) => codemods)).toEqual(
-      expect.arrayContaining(['symfony-explicit', 'symfony-scoped']),
+    expect(done.length).toBeGreaterThanOrEqual(22);
+    expect(new Set(done.flatMap(({ protections }) => protections))).toEqual(
+      new Set(['all-writes', 'last-write', 'gap']),
     );
   });
 
-  it('finds no difference in the defaults, which need no answer', async () => {
+  it.each([
+    ['closed', 'symfony-scoped'],
+    ['explicit', 'symfony-explicit'],
+  ] as const)('finds no difference in the %s form that no answer allows', async (form, codemod) => {
+    const programs = [direct, ...programsFrom(40, form === 'closed' ? 10 : 3)];
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form, programs });
+    expect(failures).toEqual([]);
+    expect(rewrites[0]).toMatchObject({ refusal: null, codemods: [codemod] });
+  });
+
+  it('finds no difference where a gap stays as it is', async () => {
     const programs = [
-      ...defaultShapes.map((shape): Statement => ({ kind: 'outside', id: 's2', shape })),
+      ...outsideShapes.map((shape): Statement => ({ kind: 'outside', id: 's2', shape })),
       { kind: 'throw', id: 's2', isTaken: true } as const,
     ].map(between);
     const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', programs });
     expect(failures).toEqual([]);
-    expect(rewrites.flatMap(({ refusal, questions }) => refusal ?? questions)).toEqual(['in-parts']);
+    expect(new Set(rewrites.flatMap(({ refusal, questions }) => refusal ?? questions))).toEqual(new Set(['gap']));
   });
 
-  it('notices a mail that does not wait for the commit', async () => {
-    const programs = [between({ kind: 'outside', id: 's2', shape: 'mail' }, 0)];
-    const sabotage = (text: string): string => text.replace('$this->scopes->afterCommit($run)', '$run()');
-    expect(await brokenRules({ programs, sabotage })).toEqual(['notice-before-commit']);
+  it('notices a call that does not wait for the commit', async () => {
+    const programs = [between({ kind: 'if', id: 's2', isTaken: true, body: [{ kind: 'external', id: 's3' }] }, 0)];
+    const sabotage = (text: string): string => text.replace('$this->outbox->commitSoFar();', '');
+    expect(await brokenRules({ programs, sabotage })).toEqual(['other-observations']);
   });
 
   it('finds no difference when a scope holds the whole handler', async () => {
@@ -85,8 +104,10 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
 
   it.each([
     ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
-    ['a rewrite that lists the wrong class', 'write-without-row', '[Placed::class]', '[\\stdClass::class]'],
-    ['a scope without a transaction', 'write-without-row', '$scope->transactions->run(', 'call_user_func('],
+    ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
+    ['a scope that holds no write', 'protection-broken', 'withdraw: true', 'withdraw: true, hold: false'],
+    ['a scope that rolls back', 'other-result', '->quiet(together: true, withdraw: true)', ''],
+    ['a row that announces undone work', 'announces-undone-work', '$publish->scope->quiet->withdraw', 'false'],
   ])('notices %s', async (_, rule, sound, broken) => {
     const sabotage = (text: string): string => text.replaceAll(sound, broken);
     expect(await brokenRules({ programs: [program], sabotage })).toEqual([rule]);

@@ -2,7 +2,7 @@ import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
 import { generate, simplifications, type Program } from './grammar.js';
 import { createHost, type Case, type Host, type Outcome } from './host.js';
-import { baseFiles, byHand, byTool, withOutbox, withPrograms, type Rewrite } from './project.js';
+import { baseFiles, byHand, byTool, withOutbox, withPrograms, type Form, type Rewrite } from './project.js';
 import { folderOf, render, type Files } from './render.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
 
@@ -14,6 +14,8 @@ export interface Batch {
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
+  /** What the tool is asked to write. */
+  readonly form?: Form;
   /** How many failing programs are shrunk. */
   readonly shrink?: number;
   /** Changes each file of the rewritten project, to show that the oracle notices. */
@@ -68,9 +70,12 @@ async function shrink(host: Host, batch: Batch, failure: Failure): Promise<Failu
   });
 }
 
-async function check(host: Host, { programs, by, sabotage = (text) => text }: Batch): Promise<Report> {
+const WEAKEST_FIRST = ['gap', 'last-write'] as const;
+
+async function check(host: Host, batch: Batch): Promise<Report> {
+  const { programs, by, form = 'default', sabotage = (text) => text } = batch;
   const base = baseFiles();
-  const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs);
+  const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs, form);
   const accepted = programs.filter((program) => rewrites.get(program)?.refusal === null);
   const baseline = await runOld(host.load(withPrograms(base, accepted)), accepted);
   const failures = new Map<Program, Failure>();
@@ -80,7 +85,21 @@ async function check(host: Host, { programs, by, sabotage = (text) => text }: Ba
     baseline.forEach((expected, at) => {
       const { program } = expected;
       const rewrite = rewrites.get(program) as Rewrite;
-      const runs = { ...expected, stage, questions: rewrite.questions, rewritten: outcomes[at] as Outcome };
+      const find = (fault: string | null): number =>
+        baseline.findIndex(
+          (each) => each.program === program && each.caller === expected.caller && each.fault === fault,
+        );
+      const runs: Runs = {
+        ...expected,
+        stage,
+        questions: rewrite.questions,
+        rewritten: outcomes[at] as Outcome,
+        undisturbedRewritten: outcomes[find(null)] as Outcome,
+        oldWithFailedSend: baseline[find(expected.fault?.replace(/^outbox/, 'send') ?? null)]?.old,
+        isQuiet: rewrite.form !== 'closed' && !rewrite.codemods.includes('symfony-explicit'),
+        protection: WEAKEST_FIRST.find((each) => rewrite.protections.includes(each)) ?? 'all-writes',
+        withdraws: files[stage][`${folderOf(program)}/Handler.php`]?.includes('withdraw: true') === true,
+      };
       const rule = failures.has(program) ? undefined : findBrokenRule(runs);
       if (rule === undefined) return;
       const before = render(program);

@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Protection } from '../../../src/core/outcome.js';
+import { quietRules } from './compare-quiet.js';
 import { all } from './grammar.js';
 import type { Case, Fault, Message, Outcome } from './host.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
@@ -11,9 +13,17 @@ export interface Runs extends Case {
   readonly undisturbed: Outcome;
   readonly old: Outcome;
   readonly rewritten: Outcome;
+  readonly undisturbedRewritten: Outcome;
+  /** If the fault is that of a store: the old handler when that message's send fails. */
+  readonly oldWithFailedSend: Outcome | undefined;
+  /** Whether each scope of the program is a quiet one. */
+  readonly isQuiet: boolean;
+  /** The weakest that the tool has stated. */
+  readonly protection: Protection;
+  readonly withdraws: boolean;
 }
 
-export type Rule = keyof typeof rules;
+export type Rule = keyof typeof rules | keyof typeof quietRules;
 
 /** Returns a fault for each thing that the undisturbed handler does. */
 export function faultsOf({ items, sent, external }: Outcome): Fault[] {
@@ -25,7 +35,8 @@ export function faultsOf({ items, sent, external }: Outcome): Fault[] {
 }
 
 export function findBrokenRule(runs: Runs): Rule | undefined {
-  return (Object.keys(rules) as Rule[]).find((name) => rules[name](runs));
+  const applied: Partial<Record<Rule, (runs: Runs) => boolean>> = runs.isQuiet ? { ...common, ...quietRules } : rules;
+  return (Object.keys(applied) as Rule[]).find((name) => applied[name]?.(runs));
 }
 
 const isAmong = ({ step }: Message, others: readonly Message[]): boolean => others.some((each) => each.step === step);
@@ -54,10 +65,24 @@ function swallowsInTransaction({ caller, program }: Runs): boolean {
   );
 }
 
-/** Each rule returns true if it is broken. */
-const rules = {
+/** Each rule returns true if it is broken. These hold for every form. */
+const common = {
   'leaked-transaction': ({ old, rewritten }: Runs) => rewritten.openTransactions > old.openTransactions,
   'stuck-row': ({ rewritten }: Runs) => rewritten.stuck.length > 0,
+  'row-differs-from-message': ({ rewritten: { sent, relayed } }: Runs) =>
+    sent.some((each) =>
+      relayed.some(
+        (row) => row.step === each.step && (row.id !== each.id || !isDeepStrictEqual(row.content, each.content)),
+      ),
+    ),
+  'stored-twice': ({ rewritten: { relayed } }: Runs) => relayed.some((each, at) => isAmong(each, relayed.slice(0, at))),
+  'sent-at-outbox-only': ({ stage, rewritten }: Runs) =>
+    stage === 'outbox-only' && rewritten.sent.some((each) => isAmong(each, rewritten.relayed)),
+};
+
+/** For the forms that hold all writes in one transaction. */
+const rules = {
+  ...common,
   'other-result': (runs: Runs) =>
     isCalm(runs) && (runs.old.error !== runs.rewritten.error || runs.old.result !== runs.rewritten.result),
   'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
@@ -98,17 +123,8 @@ const rules = {
     deliveredBy(runs.rewritten).some((each) =>
       runs.old.sent.some(({ step, content }) => step === each.step && !isDeepStrictEqual(content, each.content)),
     ),
-  'row-differs-from-message': ({ rewritten: { sent, relayed } }: Runs) =>
-    sent.some((each) =>
-      relayed.some(
-        (row) => row.step === each.step && (row.id !== each.id || !isDeepStrictEqual(row.content, each.content)),
-      ),
-    ),
-  'stored-twice': ({ rewritten: { relayed } }: Runs) => relayed.some((each, at) => isAmong(each, relayed.slice(0, at))),
   'sent-before-commit': ({ rewritten }: Runs) =>
     rewritten.sent.some(({ isInTransaction, about }) => isInTransaction && about !== null),
-  'sent-at-outbox-only': ({ stage, rewritten }: Runs) =>
-    stage === 'outbox-only' && rewritten.sent.some((each) => isAmong(each, rewritten.relayed)),
   'message-without-write': ({ old, rewritten, undisturbed, questions }: Runs) =>
     // A handler that never flushes a row reports it all the same, before and after.
     deliveredBy(rewritten).some(

@@ -28,7 +28,7 @@ export const works = {
 const SAVE = save('$label');
 const DONE = send('done $own $label');
 
-/** The handler around the work, and the text by which its rewrite is recognised. */
+/** The handler around the work, and the text by which its rewrite after the answer `close` is recognised. */
 export const shapes = {
   scope: { body: (work) => `${SAVE} ${work} ${DONE}`, sign: /outbox->/ },
   batches: { body: (work) => `foreach (range('a', 'b') as $label) { ${SAVE} ${work} ${DONE} } `, sign: /outbox->/ },
@@ -44,6 +44,11 @@ export const shapes = {
   'commit-before': {
     body: (work) => `${save("'first'")} $this->http->request('POST', 'pay'); ${SAVE} ${work} ${DONE}`,
     sign: /commitSoFar/,
+  },
+  guard: {
+    body: (work) =>
+      `if (!${sql('INSERT INTO tag VALUES (?) ON CONFLICT DO NOTHING', "'guard'").slice(0, -1)}) { return; } ${work.replaceAll('$own', '1').replaceAll('$other', '2')} ${send('done $label')}`,
+    sign: /outbox->/,
   },
   'doctrine://': { body: (work) => `${SAVE} ${work} ${DONE}`.replaceAll('Placed', 'Queued'), sign: /ransaction/ },
   listener: { body: () => `$GLOBALS['request'] = [$own, $other, $label]; ${SAVE}`, sign: /BeforeCommit/ },

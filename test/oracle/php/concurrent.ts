@@ -3,7 +3,7 @@ import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { renderProject, SCHEMA, shapes, type ConcurrentProgram } from './concurrent-programs.js';
 import type { Host } from './host.js';
 import type { Pair } from './pair.js';
-import { rewriteAll, withOutbox, type Rewrite } from './project.js';
+import { rewriteAll, toRewrite, withOutbox, type Form, type Rewrite } from './project.js';
 import { controllerOf, folderOf, type Files } from './render.js';
 
 /** What two requests leave behind. In the legacy code it is the same however their statements interleave. */
@@ -28,13 +28,12 @@ export async function runConcurrently(
   host: Host,
   kinds: readonly Pick<ConcurrentProgram, 'shape' | 'work'>[],
   leads: readonly number[],
+  form: Form,
 ): Promise<Verdict[]> {
   await loadPhpParser();
-  // With an odd seed each question gets its last choice: `keep`, `commit-before`, `each-batch`.
+  // With an odd seed each question after `close` gets its last choice: `keep`, `commit-before`, `each-batch`.
   const programs = kinds.map((kind, at): ConcurrentProgram => ({ ...kind, seed: 2 * at + 1, callers: [], body: [] }));
-  const rewrites = new Map(
-    programs.map((each): [ConcurrentProgram, Rewrite] => [each, { codemods: [], questions: [], refusal: null }]),
-  );
+  const rewrites = new Map(programs.map((each) => [each, toRewrite(form)]));
   const legacy = renderProject(programs);
   const rewritten = rewriteAll(withOutbox(legacy), 'dual-publish', rewrites);
   const runAll = async (files: Files): Promise<Outcome[]> => {
@@ -54,7 +53,9 @@ export async function runConcurrently(
     shape: program.shape,
     work: program.work,
     hasShape: Object.entries(rewritten).some(
-      ([file, text]) => file.startsWith(`${folderOf(program)}/`) && shapes[program.shape].sign.test(text),
+      ([file, text]) =>
+        file.startsWith(`${folderOf(program)}/`) &&
+        (form === 'closed' ? shapes[program.shape].sign : /->quiet\(/).test(text),
     ),
     differences: [...new Set(leads.flatMap(() => compare(before.shift() as Outcome, after.shift() as Outcome) ?? []))],
   }));

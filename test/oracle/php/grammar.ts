@@ -21,8 +21,8 @@ export const variableUses = [
   'foreach',
 ] as const;
 
-/** Calls that the tool places without a question. */
-export const defaultShapes = [
+/** Calls of well-known packages. */
+export const outsideShapes = [
   'mail',
   'logged-mail',
   'mail-helper',
@@ -33,6 +33,7 @@ export const defaultShapes = [
   'http-get',
   'search',
   'metric',
+  'shared-mail',
 ] as const;
 
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
@@ -48,15 +49,16 @@ export type Statement =
   /** Saves an entity that has recorded two events, and publishes them. */
   | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
   | { readonly kind: 'variable'; readonly id: string; readonly use: (typeof variableUses)[number] }
-  | { readonly kind: 'outside'; readonly id: string; readonly shape: (typeof defaultShapes)[number] }
-  | { readonly kind: 'flush' | 'clear' | 'read' | 'count' | 'assign' | 'external'; readonly id: string }
+  | { readonly kind: 'outside'; readonly id: string; readonly shape: (typeof outsideShapes)[number] }
+  | { readonly kind: 'flush' | 'clear' | 'read' | 'count' | 'assign' | 'external' | 'guard'; readonly id: string }
   | { readonly kind: 'return' | 'throw' | 'continue' | 'break'; readonly id: string; readonly isTaken: boolean }
   | { readonly kind: 'if' | 'else' | 'switch'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'loop' | 'call'; readonly id: string; readonly body: Block }
   | {
       readonly kind: 'try';
       readonly id: string;
-      readonly ending: 'swallow' | 'rethrow' | 'finally';
+      /** The last two write: to make up for the error, or in any case. */
+      readonly ending: 'swallow' | 'rethrow' | 'finally' | 'compensate' | 'record';
       readonly body: Block;
     }
   | {
@@ -66,8 +68,8 @@ export type Statement =
       readonly body: Block;
     };
 
-/** Who calls the handler: a controller, one that then flushes, one that has a transaction, or a bus with `doctrine_transaction`. */
-export type Caller = 'plain' | 'flushing' | 'wrapped' | 'middleware';
+/** Who calls the handler: a controller; one that then flushes, has a transaction or makes up for an error; or a bus with `doctrine_transaction`. */
+export type Caller = 'plain' | 'flushing' | 'wrapped' | 'compensating' | 'middleware';
 
 export interface Program {
   readonly seed: number;
@@ -123,7 +125,12 @@ export function generate(seed: number): Program {
     if (kind === 'if' || kind === 'else') return { kind, id: id(), isTaken: chance(0.7), body: fill({ ...at, depth }) };
     if (kind === 'loop') return { kind, id: id(), body: fill({ ...at, depth, isInLoop: true }) };
     if (kind === 'try')
-      return { kind, id: id(), ending: pick('swallow', 'rethrow', 'finally'), body: fill({ ...at, depth }) };
+      return {
+        kind,
+        id: id(),
+        ending: pick('swallow', 'rethrow', 'finally', 'compensate', 'record'),
+        body: fill({ ...at, depth }),
+      };
     const body = fill({ depth, mayReturn: false, isInLoop: false });
     return kind === 'call'
       ? { kind, id: id(), body }
@@ -150,7 +157,7 @@ export function generate(seed: number): Program {
   const draw = createRandom(seed + 1_000_003);
   let drawn = 0;
   const outside = (): Block => {
-    const shape = defaultShapes[Math.floor(draw() * defaultShapes.length * 2.5)];
+    const shape = outsideShapes[Math.floor(draw() * outsideShapes.length * 2.5)];
     return shape === undefined || isDirect ? [] : [{ kind: 'outside', id: `o${(drawn += 1)}`, shape }, ...outside()];
   };
 
@@ -158,7 +165,14 @@ export function generate(seed: number): Program {
     const part = (make: () => Statement): Block => mayNest(at, noiseShare / 2, () => [make()]);
     const shape = pick('after', 'after', 'after', 'before', 'aggregate');
     if (shape === 'aggregate') return [{ kind: 'aggregate', id: id(), path: pick('direct', 'port') }, ...noise(at)];
-    if (shape === 'after') return [...part(write), ...noise(at), ...outside(), ...part(publish), ...noise(at)];
+    if (shape === 'after') {
+      const guard: Block = at.mayReturn && chance(0.2) ? [{ kind: 'guard', id: id() }] : [];
+      const more = (make: () => Statement): Block => (chance(0.25) ? [make(), ...more(make)] : []);
+      return [
+        ...[...guard, ...more(write), ...part(write), ...noise(at), ...outside()],
+        ...[...part(publish), ...more(publish), ...noise(at)],
+      ];
+    }
     const unflushed = mayNest(at, 0.3, (inner) => [write('pending'), ...noise(inner), publish()]);
     const flush: Statement = { kind: 'flush', id: id() };
     const guarded: Statement = { kind: 'try', id: id(), ending: pick('swallow', 'rethrow'), body: [flush] };
@@ -173,20 +187,33 @@ export function generate(seed: number): Program {
           ['plain'],
           ['plain'],
           ['plain'],
+          ['compensating'],
+          ['plain', 'compensating'],
           ['middleware'],
           ['wrapped'],
           ['plain', 'middleware'],
           ['flushing'],
           ['flushing', 'middleware'],
         );
+  const guarded = (): Block => [
+    {
+      kind: 'try',
+      id: id(),
+      ending: pick('compensate', 'compensate', 'record'),
+      body: dualWrite({ ...top, depth: 1 }),
+    },
+  ];
   const body = [
     ...noise(top),
-    ...mayNest(top, 0.35, dualWrite),
+    ...(chance(0.15) ? guarded() : mayNest(top, 0.35, dualWrite)),
     ...(chance(0.15) ? mayNest(top, 0.35, dualWrite) : []),
     ...noise(top),
   ];
   // Every other caller flushes by itself.
-  const isFlushLeft = !callers.includes('plain') && body.at(-1)?.kind === 'flush' && chance(0.6);
+  const isFlushLeft =
+    !callers.some((each) => each === 'plain' || each === 'compensating') &&
+    body.at(-1)?.kind === 'flush' &&
+    chance(0.6);
   return { seed, callers, body: isFlushLeft ? body.slice(0, -1) : body };
 }
 

@@ -34,6 +34,15 @@ export interface Message {
   readonly isRolledBack: boolean;
   /** The send failed. */
   readonly isRefused: boolean;
+  /** The labels of the rows that another connection saw during the send. */
+  readonly seen: readonly string[];
+}
+
+/** What another connection sees at one moment, and so what a kill would leave. */
+export interface Snapshot {
+  readonly items: readonly string[];
+  /** The steps of the stored messages. */
+  readonly rows: readonly string[];
 }
 
 export interface Outcome {
@@ -46,6 +55,14 @@ export interface Outcome {
   readonly external: readonly string[];
   /** The external calls that were made while a transaction was open. */
   readonly inTransaction: readonly string[];
+  /** The external calls and the sends in their order, with the rows that another connection saw meanwhile. */
+  readonly observed: readonly {
+    readonly kind: 'call' | 'send';
+    readonly step: string;
+    readonly seen: readonly string[];
+  }[];
+  /** One after each statement, in a run without a fault. */
+  readonly snapshots: readonly Snapshot[];
   /** What the relay then sent. */
   readonly relayed: readonly Message[];
   /** The errors of the rows that the relay did not send. */

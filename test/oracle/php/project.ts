@@ -4,6 +4,8 @@ import { globSync } from 'tinyglobby';
 import { analyse } from '../../../src/analysis/analyse.js';
 import { planMigration } from '../../../src/generate/set-up/plan.js';
 import { isForOutbox, type Finding } from '../../../src/core/finding.js';
+import type { Protection } from '../../../src/core/outcome.js';
+import { questionId } from '../../../src/rewrite/engine/verdict.js';
 import { parsePhp } from '../../../src/frontends/php/parse.js';
 import { findingsOfHandler, planRewrite } from '../../../src/rewrite/planner.js';
 import { renderSymfonyRelay } from '../../../src/generate/symfony/place.js';
@@ -21,9 +23,19 @@ import { toChanges } from '../../../src/rewrite/engine/proof.js';
 /** What became of one program. */
 export interface Rewrite {
   readonly codemods: string[];
-  /** The kinds of the questions. Each was answered with its first choice. */
+  /** The kinds of the questions that were answered. */
   readonly questions: string[];
+  /** What the tool has stated for each handler. */
+  readonly protections: Protection[];
+  readonly form: Form;
   refusal: string | null;
+}
+
+/** `default` leaves a gap as it is, and `closed` answers `close`. `explicit` is the default where that form does not fit. */
+export type Form = 'default' | 'closed' | 'explicit';
+
+export function toRewrite(form: Form): Rewrite {
+  return { codemods: [], questions: [], protections: [], form, refusal: null };
 }
 
 /** A project with many programs, at each stage. */
@@ -78,6 +90,7 @@ export function byHand(base: Files, programs: readonly Program[]): Rewritten {
   });
   const routed = { ...base, ...Object.fromEntries(newFiles.map(({ file, content }) => [file, content])) };
   const rewriteOf = (program: Program): Rewrite => ({
+    ...toRewrite('closed'),
     codemods: ['by-hand'],
     questions: ['throw', 'send', 'by-hand'],
     refusal: changesPostponedMessage(program) ? 'changes-message' : mayMissFlush(program) ? 'misses-flush' : null,
@@ -109,10 +122,8 @@ function changesPostponedMessage({ body }: Program): boolean {
 }
 
 /** Plans with the tool. Each analysis serves all programs, and shows whether the previous rewrite has taken effect. */
-export function byTool(base: Files, programs: readonly Program[]): Rewritten {
-  const rewrites = new Map(
-    programs.map((program): [Program, Rewrite] => [program, { codemods: [], questions: [], refusal: null }]),
-  );
+export function byTool(base: Files, programs: readonly Program[], form: Form): Rewritten {
+  const rewrites = new Map(programs.map((program) => [program, toRewrite(form)]));
   const dual = rewriteAll(withPrograms(base, programs), 'dual-publish', rewrites);
   for (const rewrite of rewrites.values()) if (rewrite.codemods.length === 0) rewrite.refusal ??= 'no-finding';
   return { files: { 'dual-publish': dual, 'outbox-only': rewriteAll(dual, 'outbox-only', rewrites) }, rewrites };
@@ -135,9 +146,11 @@ export function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['
         handler.file.startsWith(`${folderOf(program)}/`),
       );
       if (finding === undefined || rewrite.refusal !== null) continue;
+      const choice = rewrite.form === 'closed' && program.seed % 2 === 1 ? -1 : 0;
+      const gap = questionId('gap', finding.handler.file, finding.handler.name);
       const changes =
         round < MAX_ROUNDS
-          ? plan({ input, finding, to, rewrite, choice: program.seed % 2 === 0 ? 0 : -1 }, {})
+          ? plan({ input, finding, to, rewrite, choice }, rewrite.form === 'closed' ? { [gap]: 'close' } : {})
           : 'still-reported';
       if (typeof changes === 'string') rewrite.refusal = to === 'dual-publish' ? changes : `${changes} (${to})`;
       else Object.assign(files, changes);
@@ -167,7 +180,9 @@ interface Obstacles {
 function plan(step: Step, answers: Readonly<Record<string, string>>): Files | string {
   const { input, finding, to, rewrite } = step;
   const findings = findingsOfHandler(input.analysis, finding) ?? [finding];
-  const { codemod, result } = planRewrite(findings, to, contextFor(input, finding.handler.file, { answers, gate: [] }));
+  const context = contextFor(input, finding.handler.file, { answers, gate: [] });
+  const explicit = rewrite.form === 'explicit' ? planRewrite(findings, to, { ...context, form: 'explicit' }) : null;
+  const { codemod, result } = explicit?.result.kind === 'edits' ? explicit : planRewrite(findings, to, context);
   if (result.kind === 'edits') {
     const changes = toChanges(input.workspace, result.edits, result.newFiles).map(
       ({ file, after }) => [file, after ?? ''] as const,
@@ -175,13 +190,14 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
     if (changes.some(([file, text]) => file.endsWith('.php') && parsePhp(text).errors.length > 0))
       return 'does-not-parse';
     if (to === 'dual-publish') rewrite.codemods.push(codemod ?? '');
+    if (to === 'dual-publish' && result.protection !== undefined) rewrite.protections.push(result.protection);
     rewrite.questions.push(
       ...Object.entries(answers).map(([id, value]) => (value === 'keep' ? value : id.replace(/:.*/, ''))),
     );
     if (
-      result.followUps.some((note) =>
-        /still leaves that write without its event|leaves the (?:first|earlier) writes/.test(note),
-      )
+      result.followUps
+        .slice(1)
+        .some((note) => /still leaves that write without its event|leaves the (?:first|earlier) writes/.test(note))
     )
       rewrite.questions.push('in-parts');
     return Object.fromEntries(changes);

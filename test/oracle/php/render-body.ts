@@ -111,6 +111,13 @@ function render(statement: Statement, scope: Scope): Lines {
       return VARIABLE_USES[statement.use](labelOf(statement, scope));
     case 'read':
       return ['$total += 100 * $this->items->count([]);'];
+    case 'guard':
+      return [
+        `if ($this->connection->fetchOne('SELECT 1 FROM item WHERE label = ?', [${labelOf(statement, scope)}])) {`,
+        `    return ['${id}'];`,
+        '}',
+        `$this->connection->insert('item', ['label' => ${labelOf(statement, scope)}]);`,
+      ];
     case 'count':
       return ['++$total;'];
     case 'assign':
@@ -145,7 +152,7 @@ function render(statement: Statement, scope: Scope): Lines {
       return [`foreach ([1, 2] as $${id}) {`, ...indent(lines), '}'];
     }
     case 'try':
-      return ['try {', ...indent(renderBlock(statement.body, scope).lines), ...ENDINGS[statement.ending], '}'];
+      return ['try {', ...indent(renderBlock(statement.body, scope).lines), ...renderEnding(statement, scope), '}'];
     case 'transaction':
       return renderTransaction(statement, scope);
     case 'call':
@@ -169,6 +176,13 @@ function renderOutside(statement: Of<'outside'>, scope: Scope): Lines {
     'cache-read': [`$log[] = $this->cache->has(${label});`],
     'http-get': [`$log[] = $this->http->request('GET', 'https://example.com/'.${label});`],
     search: [`$log[] = $this->index->search(${label});`],
+    'shared-mail': [
+      '$letter = new \\stdClass();',
+      "foreach (['a', 'b'] as $to) {",
+      `    $letter->to = ${label}.$to;`,
+      '    $this->mailer->send($letter);',
+      '}',
+    ],
     metric: [`$this->statsd->increment(${label});`],
   }[shape];
 }
@@ -186,6 +200,23 @@ const ENDINGS = {
   ],
   finally: ['} finally {', '    ++$total;'],
 };
+
+/** The row that makes up for an error tells whether that was a publish's. */
+export function compensation(label: string): Lines {
+  return [
+    '} catch (\\Exception $exception) {',
+    "    $cause = preg_match('/broker|store fails/', $exception->getMessage()) ? ' publish' : '';",
+    `    $this->connection->insert('item', ['label' => 'undo '.${label}.$cause]);`,
+    '    throw $exception;',
+  ];
+}
+
+function renderEnding(statement: Of<'try'>, scope: Scope): Lines {
+  const label = labelOf(statement, scope);
+  if (statement.ending === 'compensate') return compensation(label);
+  if (statement.ending !== 'record') return ENDINGS[statement.ending];
+  return ['} finally {', `    $this->connection->insert('item', ['label' => ${label}]);`];
+}
 
 function renderWrite(statement: Of<'write'>, scope: Scope): Lines {
   const label = labelOf(statement, scope);

@@ -1,5 +1,5 @@
 import type { Caller, Program } from './grammar.js';
-import { indent, method, renderBody } from './render-body.js';
+import { compensation, indent, method, renderBody } from './render-body.js';
 
 export type Files = Readonly<Record<string, string>>;
 
@@ -53,6 +53,7 @@ const ACTIONS: Readonly<Record<Caller, readonly string[]>> = {
   plain: ['return $this->handler->handle($flags);'],
   flushing: ['$result = $this->handler->handle($flags);', '$this->entityManager->flush();', '', 'return $result;'],
   wrapped: ['return $this->entityManager->wrapInTransaction(fn (): array => $this->handler->handle($flags));'],
+  compensating: ['try {', '    return $this->handler->handle($flags);', ...compensation("'request'"), '}'],
   middleware: ['return $this->commandBus->dispatch(new Command($flags))->last(HandledStamp::class)->getResult();'],
 };
 

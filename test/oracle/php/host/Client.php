@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oracle;
 
-/** Stands for the clients of packages that the tests do not install. The first argument of a call is its label. */
+/** Stands for the clients of packages that the tests do not install. The first argument of a call is its label, or has it in `to`. */
 final class Client
 {
     public const TYPES = [
@@ -23,7 +23,7 @@ final class Client
     public function __call(string $method, array $arguments): bool
     {
         if ('has' !== $method && 'increment' !== $method) {
-            $this->recorder->call($arguments[0]);
+            $this->recorder->call(\is_object($arguments[0]) ? $arguments[0]->to : $arguments[0]);
         }
 
         return true;

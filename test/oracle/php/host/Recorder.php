@@ -6,6 +6,7 @@ namespace Oracle;
 
 use App\Outbox\EventIdStamp;
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\DriverManager;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
@@ -23,15 +24,26 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public array $sent = [];
     public array $external = [];
     public array $inTransaction = [];
+    public array $observed = [];
+
+    /** Null unless they are wanted. */
+    public ?array $snapshots = null;
+
+    private Connection $observer;
 
     /** For each open transaction or savepoint, how many messages had been sent when it began. */
     private array $marks = [];
 
     public function __construct(private Connection $connection)
     {
+        $this->observer = DriverManager::getConnection($connection->getParams());
         $GLOBALS['statementObserver'] = function (string $moment, string $sql): void {
             if ('before' === $moment) {
                 $this->follow($sql);
+            } elseif (null !== $this->snapshots && !preg_match('/^(?:BEGIN|SAVEPOINT|RELEASE|SELECT)/', $sql)) {
+                $rows = $this->observer->fetchFirstColumn("SELECT payload -> 'message' ->> 'step' FROM outbox");
+                $snapshot = ['items' => $this->visibleItems(), 'rows' => $rows];
+                $this->snapshots[json_encode($snapshot)] = $snapshot;
             }
         };
     }
@@ -39,12 +51,15 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public function start(?string $fault): void
     {
         [$this->fault, $this->sent, $this->external, $this->inTransaction, $this->marks] = [$fault, [], [], [], []];
+        [$this->observed, $this->snapshots] = [[], null];
     }
 
     public function send(Envelope $envelope): Envelope
     {
         $message = $envelope->getMessage();
         $isRefused = $this->fault === "send $message->step";
+        $seen = $this->visibleItems();
+        $this->observed[] = ['kind' => 'send', 'step' => $message->step, 'seen' => $seen];
         $this->sent[] = [
             'step' => $message->step,
             'about' => $message->about,
@@ -60,6 +75,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
             'isInTransaction' => $this->connection->isTransactionActive(),
             'isRolledBack' => false,
             'isRefused' => $isRefused,
+            'seen' => $seen,
         ];
 
         return $isRefused ? throw new TransportException('The broker is down.') : $envelope;
@@ -84,6 +100,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public function call(string $step): void
     {
         $this->external[] = $step;
+        $this->observed[] = ['kind' => 'call', 'step' => $step, 'seen' => $this->visibleItems()];
         if ($this->connection->isTransactionActive()) {
             $this->inTransaction[] = $step;
         }
@@ -92,9 +109,18 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
         }
     }
 
+    private function visibleItems(): array
+    {
+        return $this->observer->fetchFirstColumn("SELECT label FROM item WHERE label <> 'seed' ORDER BY label");
+    }
+
     /** Marks the messages that were sent in work that is rolled back. */
     private function follow(string $sql): void
     {
+        // A quiet scope's own savepoints hold no send.
+        if (preg_match('/SAVEPOINT outbox_(?:check|statement|commit)/', $sql)) {
+            return;
+        }
         if ('BEGIN' === $sql || str_starts_with($sql, 'SAVEPOINT')) {
             $this->marks[strtr($sql, ['SAVEPOINT ' => ''])] = count($this->sent);
         } elseif (str_starts_with($sql, 'ROLLBACK')) {

@@ -33,7 +33,7 @@ final class Runner
             }
         }
         $kernel->terminate(new Request(), new Response());
-        $openTransactions = $this->connection->getTransactionNestingLevel();
+        $openTransactions = max($this->connection->getTransactionNestingLevel(), (int) $this->connection->getNativeConnection()->inTransaction());
         $this->endTransactions();
         $outcome = [
             'result' => json_encode($result),
@@ -43,6 +43,8 @@ final class Runner
             'sent' => $this->recorder->sent,
             'external' => $this->recorder->external,
             'inTransaction' => $this->recorder->inTransaction,
+            'observed' => $this->recorder->observed,
+            'snapshots' => array_values($this->recorder->snapshots ?? []),
         ];
 
         $this->recorder->start(null);
@@ -75,7 +77,7 @@ final class Runner
             } catch (\Throwable $error) {
             }
             $kernel->terminate(new Request(), new Response());
-            $isOpen = $this->connection->isTransactionActive();
+            $isOpen = $this->connection->isTransactionActive() || $this->connection->getNativeConnection()->inTransaction();
             $this->endTransactions();
             echo json_encode(['error' => $error?->getMessage(), 'isOpen' => $isOpen, 'sent' => $this->recorder->sent]), "\n";
         }
@@ -86,6 +88,7 @@ final class Runner
         $this->doctrine->resetManager();
         $this->connection->executeQuery('SELECT start_case(?)', [$fault ?? '']);
         $this->recorder->start($fault);
+        $this->recorder->snapshots = null === $fault ? [] : null;
     }
 
     /** Does what the end of a process would. After a failed COMMIT, DBAL and the database disagree on what is open. */

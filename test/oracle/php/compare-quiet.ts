@@ -1,0 +1,141 @@
+// A quiet rewrite may differ from the old handler only in what the promise names. No note or answer allows more.
+import { isDeepStrictEqual } from 'node:util';
+import type { Runs } from './compare.js';
+import { all } from './grammar.js';
+import type { Message, Outcome, Snapshot } from './host.js';
+
+const stepOf = ({ fault }: Runs, kind: string): string | undefined =>
+  fault?.startsWith(`${kind} `) === true ? fault.slice(kind.length + 1) : undefined;
+const statementOf = (step: string): string => step.replace(/-\d.*/, '');
+const stepsOf = (messages: readonly Message[]): string[] => messages.map(({ step }) => step);
+const accepted = ({ sent }: Outcome): Message[] => sent.filter(({ isRefused }) => !isRefused);
+const isCommitted = ({ about }: Message, { items }: Outcome): boolean => about !== null && items.includes(about);
+const isStored = ({ rewritten, undisturbedRewritten }: Runs, step: string): boolean =>
+  [...undisturbedRewritten.relayed, ...rewritten.relayed].some((each) => each.step === step);
+
+/** Whether the old handler sends a message before its write has committed. It may then follow the commit. */
+function isPhantom({ old, undisturbed }: Runs, step: string): boolean {
+  return [...undisturbed.sent, ...old.sent].some(
+    ({ step: other, about, isInTransaction, seen }) =>
+      statementOf(other) === statementOf(step) &&
+      (isInTransaction || (about === null ? seen.length === 0 : !seen.includes(about))),
+  );
+}
+
+/** Messenger sends such a message after the handler, and a scope stores it at its dispatch. */
+function isPostponed({ program }: Runs, step: string): boolean {
+  return all(program.body).some(
+    (each) => each.kind === 'publish' && each.id === statementOf(step) && each.stamp === 'after-current-bus',
+  );
+}
+
+/** Returns the runs of the old handler of which the rewritten one has to match one; none if it has no counterpart. */
+function expectedOf(runs: Runs): readonly Outcome[] {
+  const { stage, old, undisturbed, oldWithFailedSend } = runs;
+  const [send, store] = [stepOf(runs, 'send'), stepOf(runs, 'outbox')];
+  if (send !== undefined && stage === 'outbox-only' && isStored(runs, send)) return [undisturbed];
+  if (send !== undefined) return isPhantom(runs, send) ? [old, undisturbed] : [old];
+  if (store === undefined || stage === 'dual-publish') return [old];
+  // At outbox-only the store takes the place of the send, and its error that of the broker.
+  if (isPhantom(runs, store) || isPostponed(runs, store)) return [];
+  return [isStored(runs, store) ? (oldWithFailedSend ?? old) : old];
+}
+
+function differs(view: (outcome: Outcome, runs: Runs) => unknown): (runs: Runs) => boolean {
+  return (runs) => {
+    const expected = expectedOf(runs);
+    return (
+      expected.length > 0 && !expected.some((each) => isDeepStrictEqual(view(each, runs), view(runs.rewritten, runs)))
+    );
+  };
+}
+
+function errorOf({ error }: Outcome, runs: Runs): string | boolean | null {
+  return runs.stage === 'outbox-only' && stepOf(runs, 'outbox') !== undefined ? error !== null : error;
+}
+
+/** The calls and sends in their order, each with the rows that another connection saw meanwhile. */
+function observations({ observed }: Outcome, runs: Runs): unknown {
+  return observed.filter(
+    ({ kind, step }) =>
+      kind === 'call' || !(isPhantom(runs, step) || (runs.stage === 'outbox-only' && isStored(runs, step))),
+  );
+}
+
+function deliveredBy(outcome: Outcome): Message[] {
+  return [...accepted(outcome), ...outcome.relayed];
+}
+
+/** Whether what a kill at one moment leaves breaks the stated protection. */
+function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
+  const { protection, old, rewritten } = runs;
+  return old.sent.some((message, at) => {
+    const { step, about, seen, isInTransaction } = message;
+    if (protection === 'gap' || !stepsOf(rewritten.relayed).includes(step)) return false;
+    const isAhead = isInTransaction || (about !== null && !seen.includes(about));
+    if (isAhead) return isCommitted(message, old) && rows.includes(step) !== items.includes(about ?? '');
+    if (rows.includes(step)) return !seen.every((label) => items.includes(label));
+    // The other rows have messages of their own: those that followed them, or that waited for them.
+    const announced = old.sent.slice(0, at).flatMap((earlier) => {
+      if (earlier.seen.length === seen.length && earlier.about === about) return [];
+      const waited = rewritten.snapshots.find((each) => each.rows.includes(earlier.step) && !each.rows.includes(step));
+      return [...earlier.seen, ...(isPhantom(runs, earlier.step) ? (waited?.items ?? []) : [])];
+    });
+    const own = seen.filter((label) => !announced.includes(label));
+    const isThere = (label: string): boolean => items.includes(label);
+    return own.length > 0 && (protection === 'all-writes' ? own.some(isThere) : seen.every(isThere));
+  });
+}
+
+/** Each rule returns true if it is broken. */
+export const quietRules = {
+  'other-result': differs((outcome, runs) => [outcome.result, errorOf(outcome, runs)]),
+  'other-rows': differs(({ items }) => items),
+  'other-observations': differs(observations),
+  'message-lost': (runs: Runs) => {
+    const { rewritten } = runs;
+    const isDue = (each: Message): boolean =>
+      !isPhantom(runs, each.step) || (!each.isRolledBack && isCommitted(each, rewritten));
+    const isMissing = (each: Message): boolean => isDue(each) && !stepsOf(deliveredBy(rewritten)).includes(each.step);
+    const expected = expectedOf(runs);
+    return expected.length > 0 && expected.every((outcome) => accepted(outcome).some(isMissing));
+  },
+  'new-message': (runs: Runs) => {
+    const { rewritten, undisturbed } = runs;
+    const expected = expectedOf(runs);
+    const known = expected.flatMap(({ sent }) => stepsOf(sent));
+    // The messages that were stored together with one whose send failed are delivered later too.
+    const stored = rewritten.sent.some(({ isRefused }) => isRefused) ? stepsOf(undisturbed.sent) : [];
+    return (
+      expected.length > 0 &&
+      (rewritten.sent.some(({ step }) => !known.includes(step)) ||
+        rewritten.relayed.some(({ step }) => !known.includes(step) && !stored.includes(step)))
+    );
+  },
+  'sent-twice': ({ rewritten }: Runs) => new Set(stepsOf(rewritten.sent)).size < rewritten.sent.length,
+  'other-content': ({ old, rewritten }: Runs) =>
+    deliveredBy(rewritten).some((each) =>
+      old.sent.some(({ step, content }) => step === each.step && !isDeepStrictEqual(content, each.content)),
+    ),
+  'message-without-write': ({ old, rewritten, undisturbed, protection }: Runs) =>
+    deliveredBy(rewritten).some(
+      (each) =>
+        isCommitted(each, undisturbed) &&
+        !isCommitted(each, rewritten) &&
+        // The question about a gap names a phantom that stays one.
+        !(protection === 'gap' && stepsOf(old.sent).includes(each.step)),
+    ),
+  'send-without-row': (runs: Runs) =>
+    runs.rewritten.sent.some(
+      (each) =>
+        isCommitted(each, runs.rewritten) &&
+        !each.isRolledBack &&
+        each.step !== stepOf(runs, 'outbox') &&
+        !(each.isRefused && runs.withdraws) &&
+        !stepsOf(runs.rewritten.relayed).includes(each.step),
+    ),
+  'announces-undone-work': ({ rewritten }: Runs) =>
+    rewritten.items.some((label) => label.startsWith('undo') && label.endsWith('publish')) &&
+    rewritten.sent.some(({ step, isRefused }) => isRefused && stepsOf(rewritten.relayed).includes(step)),
+  'protection-broken': (runs: Runs) => runs.rewritten.snapshots.some((each) => breaksProtection(runs, each)),
+};
