@@ -77,10 +77,18 @@ const lacksServices = !php.available || !rabbitmq.available || !database.availab
 describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfonyRelease), fourthSymfonyRelease])(
   'the Symfony project of $version',
   (release) => {
-    it('takes a further rewrite and inbox without update, and runs', async () => {
+    it('takes a further rewrite in the explicit form and an inbox without update, and runs', async () => {
       const app = await openApp(release);
       await app.outboxify('check', '--db', database.url);
-      await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
+      await app.outboxify(
+        'rewrite',
+        'GuestController.changeEmail',
+        '--to',
+        'dual-publish',
+        '--form',
+        'explicit',
+        '--write',
+      );
       await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
       await app.deploy();
       const before = await readEffects();
@@ -91,9 +99,10 @@ describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfony
       );
     });
 
-    it('runs after update: both handlers note their sends, and each old and new event has its effect once', async () => {
+    it('runs after update: old and new handlers note their sends, and each old and new event has its effect once', async () => {
       const app = await openApp(release);
       await app.outboxify('update', '--write');
+      await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
       await app.deploy();
       const before = await readEffects();
       const countNoted = (): Promise<number> => countRows("last_error = 'legacy publish: sent'");
@@ -104,6 +113,8 @@ describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfony
       await eventually(countNoted, (count) => count === noted + 2);
       expect(await deliver(app)).toBe(5 + 2 * 2);
       expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+      await server.post('/guests/1/email', { email: 'zoe@example.org' });
+      await eventually(countNoted, (count) => count === noted + 3);
     });
   },
 );

@@ -77,7 +77,8 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('i
     const [row] = (await query(database.url, 'SELECT id FROM outbox ORDER BY id DESC')) as { id: string }[];
     const body = sent === false ? '' : String(sent.content);
     expect(body).toMatch(new RegExp(`GuestRegisteredIntegrationEvent.*${row?.id}.*2031-05-01T10:00:00.000123`));
-    expect(body.match(/\b[OCE]:\d+:/g), 'no object but the envelope and the event').toHaveLength(2);
+    const classes = [...body.matchAll(/\b[OCE]:\d+:\\"[\w\\]*\\(\w+)\\"/g)].map(([, name]) => name);
+    expect(classes).toEqual(['Envelope', 'BusNameStamp', 'GuestRegisteredIntegrationEvent']);
     // Messenger sends a redelivered message through its retry, so the look at it costs one more delivery.
     await consume(2, 4);
     expect(await runPhpunit(php.url, app.root)).toMatch(/^OK/);

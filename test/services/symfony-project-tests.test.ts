@@ -52,7 +52,7 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
     const usesDouble = { 'tests/doubles.php': '<?php return new App\\Outbox\\Runtime\\Testing\\InMemoryOutbox();' };
     const [shop, file] = [new Shop({ ...shopFiles(['Direct']), ...usesDouble }), 'tests/ExplicitTest.php'];
     installVendor(shop.folder);
-    await shop.rewrite('Direct.run', 'dual-publish');
+    await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });
     shop.write([{ file, before: null, after: testOf('ExplicitTest') }]);
 
     expect((await shop.rewrite('Direct.run', 'outbox-only')).reasons).toEqual([]);

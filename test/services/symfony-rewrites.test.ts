@@ -8,7 +8,7 @@ import { query } from '../release/fixture.js';
 import { runOk } from '../release/command-line.js';
 import { accountFiles, onMariadb } from '../symfony/accounts.js';
 import { cases, Shop, shopFiles } from '../symfony/rewrites.js';
-import { FLUSH, php as inService, SEND } from '../symfony/rules.js';
+import { closing, FLUSH, php as inService, SEND } from '../symfony/rules.js';
 import { installVendor } from '../symfony/vendor.js';
 import { freshDatabase, service } from './service.js';
 import { isHere, target, type Target } from './target.js';
@@ -59,8 +59,8 @@ describe.skipIf(!php.available || !database.available)('the rewritten shapes', (
     const run = (...args: string[]): string => execFileSync(php.url, args, { cwd: shop.folder, env, encoding: 'utf8' });
     await runOk(shop.folder, ['init'], database.url);
     for (const role of ['outbox', 'inbox']) await runOk(shop.folder, ['migration', role, '--write'], database.url);
-    for (const { name, stages } of cases)
-      for (const stage of stages) expect((await shop.rewrite(name, stage)).reasons, name).toEqual([]);
+    for (const { name, stages, wishes } of cases)
+      for (const stage of stages) expect((await shop.rewrite(name, stage, wishes)).reasons, name).toEqual([]);
     installVendor(shop.folder);
     writeFileSync(path.join(shop.folder, 'calls.php'), SCRIPT);
     run('bin/console', 'lint:container');
@@ -195,10 +195,11 @@ describe.each(['postgresql', 'mariadb'] as const)('writes that share a transacti
       for (const role of ['outbox', 'inbox']) await runOk(shop.folder, ['migration', role, '--write'], url);
       for (const method of isMysql ? ['transfer', 'deposit', 'tag', 'consume'] : ['transfer', 'log']) {
         const to = method === 'consume' ? 'inbox' : 'dual-publish';
-        const { questions = [] } = await shop.rewrite(`Bank.${method}`, to);
+        const closed = closing(`Bank.${method}`).answers;
+        const { questions = [] } = await shop.rewrite(`Bank.${method}`, to, { answers: closed });
         asked[method] = questions.map(({ id }) => id.replace(/:.*/, '')).join();
         const answers = Object.fromEntries(questions.map(({ id, choices }) => [id, choices[0]?.value ?? '']));
-        if (questions.length > 0) await shop.rewrite(`Bank.${method}`, to, { answers });
+        if (questions.length > 0) await shop.rewrite(`Bank.${method}`, to, { answers: { ...closed, ...answers } });
         expect(shop.read('Bank')).toMatch(
           new RegExp(`function ${method}\\((?:(?!public function)[^])*\\$this->(?:out|in)box`),
         );

@@ -25,19 +25,23 @@ $kernel = new App\\Kernel('prod', false);
 $kernel->boot();
 $get = fn (string $name) => $kernel->getContainer()->get('App\\Service\\\\'.$name);
 $em = $kernel->getContainer()->get('doctrine')->getManager();
-$report = fn (?string $error) => exit(json_encode([
+$report = fn (?string $error) => print(json_encode([
     'error' => $error,
     'sent' => count($kernel->getContainer()->get('sent')->getSent()),
     'isOpen' => $em->isOpen(),
     'level' => $em->getConnection()->getTransactionNestingLevel(),
 ]));
 $GLOBALS['statementObserver'] = function (string $moment, string $text) use ($fatal, &$nth, $report): void {
-    if ('before' === $moment && '' !== $fatal && preg_match("/^$fatal/", $text) && 0 === --$nth) $report('died');
+    if ('before' !== $moment || '' === $fatal || !preg_match("/^$fatal/", $text) || 0 !== --$nth) return;
+    $report('died');
+    // Unlike exit(), this runs no destructor.
+    pcntl_exec('/bin/true');
 };
 try {
     eval($code);
 } catch (Throwable $error) {
     $report((new ReflectionClass($error))->getShortName());
+    exit;
 }
 $report(null);
 `;
@@ -81,10 +85,10 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten han
         OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
       };
       shop = new Shop({ ...workshopFiles, ...(hasClients ? {} : onMariadb) }, []);
-      await rewrite('Chores.plan');
+      expect((await shop.rewrite('Chores.plan', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
       await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
       for (const name of ['Parts.import', 'Parts.report', 'DeferredChores.__invoke']) await rewrite(name);
-      await rewrite('Parts.pay', 'commit-before');
+      await rewrite('Parts.pay');
       await rewrite('Parts.check');
       if (hasClients) {
         for (const name of ['OnChannel.run', 'OnExchange.run', 'OnExchange.again', 'OnCourier.run'])
@@ -112,7 +116,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten han
       ['commits and sends every batch', [IMPORT], { error: null, orders: 5, stored: 5, sent: 5, level: 0 }],
       ['keeps the finished batches and their messages in a crash', [IMPORT, 'INSERT INTO orders', 4], { orders: 2, stored: 2, sent: 2 }],
       ['keeps them after an error', ["$get('Parts')->import([1, 2, 3, 'bad']);"], { error: 'TypeError', orders: 2, stored: 2, sent: 2, level: 0 }],
-      ["commits no batch of a caller's transaction", [`$em->beginTransaction(); ${IMPORT} $em->rollback();`], { error: null, orders: 0, stored: 0, sent: 0 }],
+      ['commits no batch of a transaction that nobody expected, and sends at once', [`$em->beginTransaction(); ${IMPORT} $em->rollback();`], { error: null, orders: 0, stored: 0, sent: 5 }],
       ['commits before a payment', ["$get('Parts')->pay('');"], { error: 'ValueError', orders: 1, stored: 0, isOpen: true }],
       ['ties the event to the write after the payment', ["$get('Parts')->pay('true');", STORE], { error: 'died', orders: 1, sent: 0 }],
       ['keeps a write and the entity manager after an error', ["$get('Parts')->check(false);"], { error: 'DomainException', orders: 1, stored: 0, isOpen: true }],

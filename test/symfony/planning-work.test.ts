@@ -14,13 +14,18 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { shopFiles } from './rewrites.js';
 import { FLUSH, open, SEND } from './rules.js';
 
-test.each([
-  ['between the write and the publish', `${FLUSH} MANY ${SEND}`],
-  ['elsewhere in the handler', `MANY ${FLUSH} ${SEND}`],
-])('a rewrite is refused if too much code runs %s', async (name, body) => {
+function rewriteLarge(body: string): Promise<unknown> {
   const members = `private function audit() { ${'assert(true); '.repeat(250)} }`;
-  const rule = { name, outcome: '', members, body: body.replace('MANY', '$this->audit(); '.repeat(250)) };
-  expect(await open(rule, 'dual-publish').rewrite('Subject.run', 'dual-publish')).toMatchObject({
+  const rule = { name: '', outcome: '', members, body: body.replace('MANY', '$this->audit(); '.repeat(250)) };
+  return open(rule, 'dual-publish').rewrite('Subject.run', 'dual-publish');
+}
+
+test('any amount of code may run before the last write', async () => {
+  expect(await rewriteLarge(`MANY ${FLUSH} ${SEND}`)).toMatchObject({ reasons: [] });
+});
+
+test('a rewrite is refused if too much code runs between the write and the publish', async () => {
+  expect(await rewriteLarge(`${FLUSH} MANY ${SEND}`)).toMatchObject({
     changes: [],
     reasons: [
       { code: 'span-too-large', message: expect.stringContaining("'$this->audit()' (src/Service/Subject.php:") },

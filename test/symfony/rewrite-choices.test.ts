@@ -2,14 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { Shop } from './rewrites.js';
-import { base, check, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
+import { base, check, closing, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
 
 const subject = (body: string, more: Partial<Rule> = {}) =>
   open({ name: '', body, outcome: '', ...more }, 'dual-publish');
+const explicit = { form: 'explicit' } as const;
 const THROW = 'if ($rows) { throw new \\DomainException(); }';
 const PERIODIC = `if (0 === $i % 20) { ${FLUSH} }`;
 
-describe('the choices of a handler', () => {
+describe('the choices of a handler after the answer close', () => {
   // prettier-ignore
   it.each([
     ['a call between two writes', `${FLUSH} ${HTTP} ${FLUSH} ${SEND}`, ['inside commit-before']],
@@ -32,7 +33,7 @@ describe('the choices of a handler', () => {
   ])('with %s', async (_, body, expected) => {
     const members = `private \\Acme\\Codec $codec; function both() { ${FLUSH} ${HTTP} }`;
 
-    const { questions = [], reasons } = await subject(body, { members }).rewrite('Subject.run', 'dual-publish');
+    const { questions = [], reasons } = await subject(body, { members }).rewrite('Subject.run', 'dual-publish', closing());
 
     expect(reasons.filter(({ code }) => code !== 'unanswered')).toEqual([]);
     expect(questions.map(({ choices }) => choices.map(({ value }) => value).join(' '))).toEqual(expected);
@@ -52,13 +53,13 @@ describe('the choices of a handler', () => {
   it("stay visible in 'scan' at both stages, and to a caller's rewrite", async () => {
     const members = `function outer(Order $order) { ${FLUSH} $this->run($order, [1]); $this->bus->dispatch(new OrderPlaced(1)); }`;
     const shop = subject(`${FLUSH} ${THROW} ${SEND}`, { members });
-    const answers = { 'throw:src/Service/Subject.php:Subject.run': 'keep' };
+    const { answers } = closing('Subject.run', { 'throw:src/Service/Subject.php:Subject.run': 'keep' });
     for (const stage of ['dual-publish', 'outbox-only'] as const) {
       expect((await shop.rewrite('Subject.run', stage, { answers })).reasons).toEqual([]);
       const { stdout, stderr } = await outboxify(['scan'], { cwd: shop.folder });
       expect((stdout + stderr).replace(/\s+/g, ' ')).toContain('can still leave a write without its event');
     }
-    await shop.rewrite('Subject.outer', 'dual-publish');
+    await shop.rewrite('Subject.outer', 'dual-publish', closing('Subject.outer'));
     expect(shop.read('Subject').match(/keep: true/g)).toHaveLength(2);
   });
 });
@@ -68,28 +69,43 @@ describe('a message for doctrine://', () => {
 
   // prettier-ignore
   it.each([
-    ['after a flush', `${FLUSH} ${SEND}`, 'em->wrapInTransaction('],
-    ['after a change that is not flushed', `${FLUSH} $order->pay(); ${SEND}`, 'getConnection()->transactional('],
-    ['after a statement', `$this->db->insert('log', []); ${SEND}`, 'getConnection()->transactional('],
-    ['whose error is caught', `${FLUSH} try { ${SEND} } catch (\\Exception) {}`, 'outbox->transactional('],
-  ])('%s gets the lightest transaction that keeps the behaviour, and can be undone', async (_, body, call) => {
+    ['after a flush', `${FLUSH} ${SEND}`, 'outbox->quiet()->transactional(', {}],
+    ['before its flush', `$this->em->persist($order); ${SEND} ${FLUSH}`, 'quiet(afterFlush: [OrderPaid::class])->transactional(', {}],
+    ['in the explicit form', `${FLUSH} ${SEND}`, 'em->wrapInTransaction(', explicit],
+    ['in that form after a change that is not flushed', `${FLUSH} $order->pay(); ${SEND}`, 'getConnection()->transactional(', explicit],
+    ['in that form after a statement', `$this->db->insert('log', []); ${SEND}`, 'getConnection()->transactional(', explicit],
+    ['after the answer close', `${FLUSH} try { ${SEND} } catch (\\Exception) {}`, 'outbox->transactional(', closing()],
+  ])('%s gets a transaction, and can be undone', async (_, body, call, wishes) => {
     const shop = subject(body, { files });
     const before = shop.files();
 
-    expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
     expect(shop.read('Subject')).toContain(call);
     shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
+
+  it('is safe with its last write, and has nothing to rewrite if a gap stays', async () => {
+    const [last, gap] = [
+      subject(`${FLUSH} ${HTTP} ${FLUSH} ${SEND}`, { files }),
+      subject(`${FLUSH} ${HTTP} ${SEND}`, { files }),
+    ];
+    const answers = { 'gap:src/Service/Subject.php:Subject.run': 'as-is' };
+
+    expect((await last.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    expect((await gap.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toMatchObject([
+      { code: 'own-outbox' },
+    ]);
+  });
 });
 
-it('sends a batch for doctrine:// to the set-up, where it would otherwise have only a harmful answer', async () => {
+it('sends a handler for doctrine:// to the set-up, and names the form that needs none', async () => {
   const files = edited('config/packages/messenger.yaml', '%env(MESSENGER_TRANSPORT_DSN)%', 'doctrine://default');
   const source = subject(`foreach ($rows as $i => $row) { ${SEND} ${PERIODIC} } ${FLUSH}`).read('Subject');
   const shop = new Shop({ ...base, ...files, 'src/Service/Subject.php': source }, []);
 
   expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({
-    reasons: [{ code: 'no-outbox' }],
+    reasons: [{ code: 'no-outbox', message: expect.stringContaining('--form explicit') }],
     questions: [],
   });
   expect((await outboxify(['scan'], { cwd: shop.folder })).stdout).toContain('rewrite Subject.run');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FLUSH, HTTP, open, outcomeOf, SEND } from './rules.js';
+import { closing, FLUSH, HTTP, open, outcomeOf, SEND } from './rules.js';
 
 const members = String.raw`
     private \Symfony\Component\Mailer\MailerInterface $post;
@@ -16,7 +16,7 @@ const MAIL = '$this->post->send($order);';
 const CLEAR = "$this->pool->deleteItem('a');";
 const ID = 'external:src/Service/Subject.php:Subject.run';
 
-describe('between a write and its publish', () => {
+describe('between a write and its publish, after the answer close', () => {
   // prettier-ignore
   it.each([
     ['a mail that a helper builds', '$this->tell($order);', 1],
@@ -24,11 +24,14 @@ describe('between a write and its publish', () => {
     ['a mail whose failure is logged', `try {\n            ${MAIL}\n        } catch (\\Exception $e) {\n            $this->logger->error($e->getMessage());\n        }`, 1],
     ['a guarded clearing', `if ($this->pool->hasItem('a')) { ${CLEAR} }`, 1],
     ['a GET', "$rates = $this->http->request('GET', 'rates')->toArray();", 0],
-  ])('%s needs no answer, and can be undone', async (_, between, deferred) => {
+  ])('%s moves only after an answer, and can be undone', async (_, between, deferred) => {
     const shop = subject(between);
     const before = shop.files();
 
-    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('');
+    const { questions = [] } = await shop.rewrite('Subject.run', 'dual-publish', closing());
+    expect(questions).toHaveLength(deferred);
+    const answers = Object.fromEntries(questions.map(({ id }) => [id, 'after']));
+    if (deferred > 0) expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe('');
     expect(shop.read('Subject').split('->afterCommit(')).toHaveLength(deferred + 1);
     shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
@@ -47,14 +50,17 @@ describe('between a write and its publish', () => {
     ['a clearing that an earlier read decides', `$has = $this->pool->hasItem('a'); if ($has) { ${CLEAR} }`],
     ['a GET that is made for its effect', "$this->http->request('GET', 'reindex');"],
     ['a GET of the written row', "$id = $order->getId(); $rows = $this->http->request('GET', 'orders/'.$id);"],
-  ])('%s is a question', async (_, between) => {
-    expect(outcomeOf(await subject(between).rewrite('Subject.run', 'dual-publish'))).toBe('external?');
+  ])('%s cannot move', async (_, between) => {
+    const prepared = await subject(between).rewrite('Subject.run', 'dual-publish', closing());
+
+    expect(outcomeOf(prepared)).toBe('external?');
+    expect(prepared.questions?.flatMap(({ choices }) => choices.map(({ value }) => value))).not.toContain('after');
   });
 
   it.each([
     ['one call', MAIL, `${ID}:post.send`],
     ['several calls, from an earlier release', `${HTTP} ${MAIL}`, `${ID}:http.request-c438b3`],
-  ])('an answer for %s overrides the default', async (_, between, id) => {
+  ])('a stored answer for %s still holds', async (_, between, id) => {
     const shop = subject(between);
 
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers: { [id]: 'inside' } }))).toBe('');

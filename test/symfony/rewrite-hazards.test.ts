@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { check, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
+import { check, checkClosed, closing, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
 
 const LOCKS = 'private \\Symfony\\Component\\Lock\\LockFactory $factory;';
 const TAKE = "$held = $this->factory->createLock('a'); $held->acquire(true);";
@@ -51,8 +51,8 @@ const handlerRules: readonly Rule[] = [
   { name: 'flock', body: `$file = fopen('a', 'c'); flock($file, LOCK_EX); ${FLUSH} fclose($file); ${SEND}`, outcome: LOCKED },
   { name: 'a key in Redis', members: REDIS, body: `$this->redis->set('busy', 1, ['nx']); ${FLUSH} $this->redis->del('busy'); ${SEND}`, outcome: LOCKED },
   { name: 'a marker in a cache', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `$this->cache->set('busy', 1); ${FLUSH} $this->cache->delete('busy'); ${SEND}`, outcome: LOCKED },
-  { name: 'a cache entry that is filled and cleared', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `$this->cache->set('rows', $rows); ${FLUSH} $this->cache->delete('rows'); ${SEND}`, outcome: '' },
-  { name: 'a cached block', members: REDIS, body: `${FLUSH} $this->redis->del('block'); ${SEND}`, outcome: '' },
+  { name: 'a cache entry that is filled and cleared', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `$this->cache->set('rows', $rows); ${FLUSH} $this->cache->delete('rows'); ${SEND}`, outcome: 'external?' },
+  { name: 'a cached block', members: REDIS, body: `${FLUSH} $this->redis->del('block'); ${SEND}`, outcome: 'external?' },
   { name: 'an advisory lock', body: `${FLUSH} $sql = 'SELECT pg_advisory_unlock(1)'; $this->db->fetchOne($sql); ${SEND}`, outcome: LOCKED },
   { name: "the project's mutex", signature: 'run(DayMutex $days)', files: service('DayMutex', 'function enter() {} function leave() {}'), body: `$days->enter(); ${FLUSH} $days->leave(); ${SEND}`, outcome: LOCKED },
   { name: "the project's guard", files: service('Turn', "function __construct() { $this->file = fopen('a', 'c'); flock($this->file, LOCK_EX); }"), members: `function save() { $turn = new Turn(); ${FLUSH} }`, body: `$this->save(); ${SEND}`, outcome: LOCKED },
@@ -88,7 +88,7 @@ const inboxRules: readonly Rule[] = [
 ];
 
 describe('dual-publish', () => {
-  it.each(handlerRules)('$name: $outcome', (rule) => check(rule, 'Subject.run', 'dual-publish'));
+  it.each(handlerRules)('after the answer close, $name: $outcome', (rule) => checkClosed(rule));
 
   it("refuses a listener after API Platform's write", () => {
     const priority = '\\ApiPlatform\\Symfony\\EventListener\\EventPriorities::POST_WRITE';
@@ -108,7 +108,7 @@ describe('dual-publish', () => {
   it('says that a retry repeats a call inside the transaction', async () => {
     const shop = open({ name: '', body: `${FLUSH} ${HTTP} ${SEND}`, outcome: '' }, 'dual-publish');
 
-    const { questions = [] } = await shop.rewrite('Subject.run', 'dual-publish');
+    const { questions = [] } = await shop.rewrite('Subject.run', 'dual-publish', closing());
 
     expect(questions[0]?.choices[0]?.text).toMatch(/undoes the write but not the call.*second payment.*locks are held/);
   });

@@ -23,7 +23,7 @@ describe('a test that a rewrite would break', () => {
 describe('the bus that outbox-only leaves unused', () => {
   const configured = (text: string): string => `services:\n  App\\Service\\Direct:\n    autowire: true\n${text}`;
   const toOutboxOnly = async (shop: Shop, name = 'Direct.run'): Promise<string> => {
-    await shop.rewrite(name, 'dual-publish');
+    await shop.rewrite(name, 'dual-publish', { form: 'explicit' });
     return (await shop.rewrite(name, 'outbox-only')).followUps.join('\n');
   };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Shop, shopFiles } from './rewrites.js';
-import { base, check, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
+import { base, check, checkClosed, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
 
 const INSERT = "$this->db->insert('log', []);";
 const GUARDED = 'catch (\\Throwable $e) { if ($this->db->isTransactionActive()) { $this->db->rollBack(); } throw $e; }';
@@ -35,14 +35,14 @@ class Listener {
 });
 
 // prettier-ignore
-const handlerRules: readonly Rule[] = [
+const closedRules: readonly Rule[] = [
   { name: 'HTTP after the write', body: `${FLUSH} ${HTTP} ${SEND}`, outcome: 'external?' },
   { name: 'HTTP with a double in the source', body: `${FLUSH} ${HTTP} ${SEND}`, files: { 'src/Service/Spy.php': php('class Spy implements HttpClientInterface { function request($method, $url) {} }') }, outcome: 'external?' },
   { name: 'HTTP before the write', body: `${SEND} ${HTTP} ${FLUSH}`, outcome: '' },
   { name: 'HTTP in the other branch', body: `if ($rows) { ${FLUSH} } else { ${HTTP} } ${SEND}`, outcome: '' },
   { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
   { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: '' },
-  { name: 'a mail that is sent at once', members: MAIL.members, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: '' },
+  { name: 'a mail that is sent at once', members: MAIL.members, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: 'external?' },
   { name: "a package's client in a variable", body: `${FLUSH} $push = new \\Acme\\WebPush(); $push->flush(); ${SEND}`, outcome: 'external?' },
   { name: 'a file in a helper', body: `${FLUSH} $this->tidy(); ${SEND}`, members: "function tidy() { unlink('a'); }", outcome: 'external?' },
   { name: 'a sleep that a flag turns off', body: `${FLUSH} $this->rest(); ${SEND}`, members: 'function rest($long = false) { if ($long) { sleep(1); } }', outcome: '' },
@@ -70,6 +70,10 @@ const handlerRules: readonly Rule[] = [
   { name: 'a publish in finally, after a read that may abort it', body: `try { ${FLUSH} $this->db->fetchOne('SELECT 1'); } finally { ${SEND} }`, outcome: 'publish-in-finally' },
   { name: 'a publish before a rethrow in a transaction', body: `$this->db->transactional(function () use ($order) { ${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; } });`, outcome: 'publish-in-catch' },
   { name: "the broker's id", body: `${FLUSH} $sent = ${SEND} return $sent->last(TransportMessageIdStamp::class);`, outcome: 'publish-result-used' },
+];
+
+// prettier-ignore
+const handlerRules: readonly Rule[] = [
   { name: 'a message changed after a deferred dispatch', body: `${FLUSH} $m = new OrderPaid(1); $this->bus->dispatch($m, [new DispatchAfterCurrentBusStamp()]); $m->orderId = 2;`, outcome: 'message-changed-behind' },
   { name: 'extract', body: `extract($rows); ${FLUSH} ${SEND}`, outcome: 'closure-unsafe' },
   { name: '__METHOD__', body: `${FLUSH} $name = __METHOD__; ${SEND}`, outcome: 'closure-unsafe' },
@@ -99,6 +103,8 @@ const inboxRules: readonly Rule[] = [
 ];
 
 describe('dual-publish', () => {
+  it.each(closedRules)('after the answer close, $name: $outcome', (rule) => checkClosed(rule));
+
   it.each(handlerRules)('$name: $outcome', (rule) => check(rule, 'Subject.run', 'dual-publish'));
 
   it.each([
@@ -115,10 +121,12 @@ describe('dual-publish', () => {
       edited('config/packages/messenger.yaml', 'event.bus: ~', 'event.bus: { middleware: [validation] }'),
     ],
     ['a listener that the second flush would run', listener('onFlush', '')],
-  ])('gives a plain handler a scope if it has %s', async (_, files) => {
+  ])('refuses the explicit form for a handler with %s', async (_, files) => {
     const shop = new Shop({ ...shopFiles(['Direct']), ...files });
 
-    expect(await shop.rewrite('Direct.run', 'dual-publish')).toMatchObject({ reasons: [], codemod: 'symfony-scoped' });
+    expect(outcomeOf(await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' }))).toMatch(
+      /^(?:publisher-does-more|hook)$/,
+    );
   });
 
   it('refuses where no kernel loads the generated configuration', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { accountFiles, entity, onMariadb } from './accounts.js';
-import { check, FLUSH, open, outcomeOf, SEND, type Rule } from './rules.js';
+import { checkClosed, closing, FLUSH, open, outcomeOf, SEND, type Rule } from './rules.js';
 
 const ACCOUNT = '\\App\\Entity\\Account';
 const signature = `run(${ACCOUNT} $from, ${ACCOUNT} $to, Accounts $accounts, int $a, int $b, array $ids)`;
@@ -61,7 +61,7 @@ const postgresCases: readonly Case[] = [
   { name: 'a count of a lazy collection', members: 'function full(\\App\\Entity\\Board $board) { return $board->isFull(); }', body: `$id = 1; ${TAG} ${FLUSH} $this->full($ids[0]);`, outcome: 'visibility?' },
   { name: 'a search whose SQL is in a variable', body: `${LOG} $sql = 'SELECT state FROM history'; $this->db->fetchFirstColumn($sql);`, outcome: 'visibility?' },
   { name: 'a read by id after an insert', body: `${LOG} $this->db->fetchOne('SELECT state FROM history WHERE id = ?', [$a]);`, outcome: '' },
-  { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: '' },
+  { name: 'a guarded cache delete', members: 'private \\Psr\\SimpleCache\\CacheInterface $cache;', body: `${LOG} if ($this->cache->has('a')) { $this->cache->delete('a'); }`, outcome: 'external?' },
   { name: 'two rows with now()', body: `foreach ([$a, $b] as $id) { $this->db->executeStatement('INSERT INTO visits VALUES (?, now())', [$id]); }`, outcome: 'time?' },
   { name: 'two rows that nothing orders by their time', body: "$this->db->executeStatement('INSERT INTO pings VALUES (now())');".repeat(2), outcome: '' },
   { name: 'two rows with a time from PHP', body: "$this->db->insert('history', ['created_at' => date('c')]);".repeat(2), outcome: '' },
@@ -80,11 +80,9 @@ const mysqlCases: readonly Case[] = [
 ];
 
 describe('a shared transaction', () => {
-  it.each(postgresCases)('on PostgreSQL, $name: $outcome', (rule) =>
-    check(onPostgres(rule), 'Subject.run', 'dual-publish'),
-  );
+  it.each(postgresCases)('on PostgreSQL, $name: $outcome', (rule) => checkClosed(onPostgres(rule)));
 
-  it.each(mysqlCases)('on MySQL, $name: $outcome', (rule) => check(onMysql(rule), 'Subject.run', 'dual-publish'));
+  it.each(mysqlCases)('on MySQL, $name: $outcome', (rule) => checkClosed(onMysql(rule)));
 
   it.each([
     ['two reads', onMysql, `${FLUSH} ${READ} $accounts->findOneBy([]); ${FLUSH}`, true],
@@ -94,20 +92,20 @@ describe('a shared transaction', () => {
   ])('is READ COMMITTED only where a read could be stale: %s', async (name, on, body, isSet) => {
     const shop = open(on({ name, body, outcome: '' }), 'dual-publish');
 
-    expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    expect((await shop.rewrite('Subject.run', 'dual-publish', closing())).reasons).toEqual([]);
     expect(shop.read('Subject').includes('readCommitted: true')).toBe(isSet);
   });
 
   it('is not asked about where the middleware has opened it already', () => {
     const members = `#[AsMessageHandler(bus: 'command.bus')] function handle(StockChanged $command) { ${credit('$command->a')} ${credit('$command->b')} ${SEND} }`;
 
-    return check({ name: '', body: '', members, outcome: '' }, 'Subject.handle', 'dual-publish');
+    return checkClosed({ name: '', body: '', members, outcome: '' }, 'Subject.handle');
   });
 
   it('gives an inbox the level of a scope inside it', async () => {
     const body = `${FLUSH} ${READ} ${READ} ${FLUSH} ${SEND}`;
     const shop = open({ name: '', body, files: onMariadb, outcome: '' }, 'inbox');
-    await shop.rewrite('Subject.__invoke', 'dual-publish');
+    await shop.rewrite('Subject.__invoke', 'dual-publish', closing('Subject.__invoke'));
 
     expect((await shop.rewrite('Subject.__invoke', 'inbox')).reasons).toEqual([]);
     expect(shop.read('Subject').match(/readCommitted: true/g)).toHaveLength(2);
@@ -125,7 +123,7 @@ describe('a shared transaction', () => {
     const before = shop.files().get(file) ?? '';
     shop.write([{ file, before, after: before.replaceAll('$readCommitted', '$other') }]);
 
-    const prepared = await shop.rewrite('Subject.__invoke', to);
+    const prepared = await shop.rewrite('Subject.__invoke', to, closing('Subject.__invoke'));
 
     expect(outcomeOf(prepared)).toContain(code);
     expect(prepared.reasons[0]?.message).toContain("Run 'outboxify update --write'.");

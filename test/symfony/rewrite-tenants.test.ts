@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { check, FLUSH, php, SEND, type Rule } from './rules.js';
+import { check, checkClosed, FLUSH, php, SEND, type Rule } from './rules.js';
 
 const sql = (text: string): string => `$this->db->executeStatement('${text}');`;
 const WRITE = "$this->db->insert('log', []);";
@@ -18,7 +18,9 @@ const cases: readonly Rule[] = [
   { name: 'a reset that a rollback would undo', body: `${asTenant} ${SEND}`, outcome: 'query-unsupported' },
   { name: 'a local role for the last write', body: `${local} ${SEND}`, outcome: '' },
   { name: 'a local role that would outlast its transaction', body: `${local} ${WRITE} ${SEND}`, outcome: 'query-unsupported' },
-  { name: 'a connection that switches databases', body: `${FLUSH} ${SEND}`, files: switching, outcome: 'database?' },
 ];
 
-it.each(cases)('tenants: $name', (rule) => check(rule, 'Subject.run', 'dual-publish'));
+it.each(cases)('tenants in one transaction: $name', (rule) => checkClosed(rule));
+
+it('asks about a connection that switches databases', () =>
+  check({ name: '', body: `${FLUSH} ${SEND}`, files: switching, outcome: 'database?' }, 'Subject.run', 'dual-publish'));

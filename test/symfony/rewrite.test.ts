@@ -9,12 +9,12 @@ await loadPhpParser();
 const classOf = (handler: string): string => handler.replace(/\..*/, '');
 
 describe('each shape of a Symfony handler', () => {
-  it.each(cases)('$name is rewritten, and undone byte for byte', async ({ name, stages, needs }) => {
+  it.each(cases)('$name is rewritten, and undone byte for byte', async ({ name, stages, needs, wishes }) => {
     const shop = new Shop(shopFiles([classOf(name), ...needs]));
     const states = [];
     for (const stage of stages) {
       states.unshift({ stage, files: shop.files() });
-      expect((await shop.rewrite(name, stage)).reasons).toEqual([]);
+      expect((await shop.rewrite(name, stage, wishes)).reasons).toEqual([]);
       await expect(shop.read(classOf(name))).toMatchFileSnapshot(path.join(fixtures, stage, `${classOf(name)}.php`));
     }
     for (const { stage, files } of states) {
@@ -81,7 +81,7 @@ describe('undo', () => {
   it('keeps a route that an explicit store in another file needs', async () => {
     const shop = new Shop(shopFiles(['CaughtSend', 'ClassicConstructor']));
     await shop.rewrite('CaughtSend.run', 'dual-publish');
-    await shop.rewrite('ClassicConstructor.run', 'dual-publish');
+    await shop.rewrite('ClassicConstructor.run', 'dual-publish', { form: 'explicit' });
     await shop.rewrite('ClassicConstructor.run', 'outbox-only');
 
     shop.undo('CaughtSend.run', 'dual-publish');
@@ -96,7 +96,7 @@ describe('undo', () => {
       shop.write([{ file: 'src/Service/Direct.php', before, after: before.replace(from, to) }]);
     };
     const original = shop.read('Direct');
-    await shop.rewrite('Direct.run', 'dual-publish');
+    await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });
     await shop.rewrite('Direct.run', 'outbox-only');
     edit('final class', '/** Places orders. */\nfinal class');
     edit('DelayStamp(1000)', 'DelayStamp(2000)');
@@ -110,10 +110,10 @@ describe('undo', () => {
 });
 
 describe('options and gates', () => {
-  it("'captured' gives a plain handler a scope, and 'explicit' refuses what needs one", async () => {
+  it("a plain handler gets a scope, and 'explicit' refuses what needs one", async () => {
     const shop = new Shop(shopFiles(['Direct', 'EachRound']));
 
-    expect((await shop.rewrite('Direct.run', 'dual-publish', { form: 'captured' })).codemod).toBe('symfony-scoped');
+    expect((await shop.rewrite('Direct.run', 'dual-publish')).codemod).toBe('symfony-scoped');
     expect((await shop.rewrite('EachRound.run', 'dual-publish', { form: 'explicit' })).reasons).toMatchObject([
       { code: 'transaction-shape' },
     ]);

@@ -95,11 +95,14 @@ export class Shop {
   }
 }
 
+const IN_EXPLICIT_FORM = ['ClassicConstructor.run', 'PositionalArguments.run', 'NoConstructor.run'];
+
 /** Each fixture's handler, the stages that it goes through, and the other services that it needs. */
 export const cases: readonly {
   readonly name: string;
   readonly stages: readonly Target[];
   readonly needs: readonly string[];
+  readonly wishes?: RewriteWishes;
 }[] = [
   ...[
     ['Direct.run'],
@@ -118,7 +121,12 @@ export const cases: readonly {
     ['ThroughPort.run'],
     ['PaysOrders.run', 'WithTrait'],
     ['PersistListener.postPersist', 'Direct'],
-  ].map(([name = '', ...needs]) => ({ name, needs, stages: ['dual-publish', 'outbox-only'] as const })),
+  ].map(([name = '', ...needs]) => ({
+    name,
+    needs,
+    stages: ['dual-publish', 'outbox-only'] as const,
+    wishes: IN_EXPLICIT_FORM.includes(name) ? { form: 'explicit' as const } : {},
+  })),
   { name: 'PlainConsumer.__invoke', needs: [], stages: ['inbox'] },
   { name: 'PublishingConsumer.__invoke', needs: [], stages: ['inbox', 'outbox-only'] },
 ];

@@ -5,6 +5,8 @@ import { Shop, shopFiles, type Target } from './rewrites.js';
 
 await loadPhpParser();
 
+type Answers = Readonly<Record<string, string>>;
+
 export interface Rule {
   readonly name: string;
   readonly body: string;
@@ -65,17 +67,26 @@ export function outcomeOf({ reasons, questions = [] }: Prepared): string {
   return [...new Set([...codes, ...questions.map(({ id }) => `${id.replace(/:.*/, '')}?`)])].join(' ');
 }
 
+/** Asks for one transaction around all writes of a handler, in place of a quiet scope. */
+export function closing(handler = 'Subject.run', answers: Answers = {}): { readonly answers: Answers } {
+  return { answers: { [`gap:src/Service/${handler.replace(/\..*/, '')}.php:${handler}`]: 'close', ...answers } };
+}
+
+export function checkClosed(rule: Rule, handler = 'Subject.run'): Promise<void> {
+  return check(rule, handler, 'dual-publish', closing(handler).answers);
+}
+
 /** Checks the outcome, and that the first choice of each question lets the rewrite through. */
-export async function check(rule: Rule, handler: string, to: Target): Promise<void> {
+export async function check(rule: Rule, handler: string, to: Target, given: Answers = {}): Promise<void> {
   const shop = open(rule, to);
-  const prepared = await shop.rewrite(handler, to);
+  const prepared = await shop.rewrite(handler, to, { answers: given });
   expect(outcomeOf(prepared), prepared.reasons[0]?.message).toBe(rule.outcome);
   expect(prepared.changes.length > 0).toBe(rule.outcome === '');
   if (!/^(?:[\w-]+\? ?)+$/.test(rule.outcome)) return;
   const answers = Object.fromEntries(
     (prepared.questions ?? []).map(({ id, choices }) => [id, choices[0]?.value ?? '']),
   );
-  expect((await shop.rewrite(handler, to, { answers })).reasons).toEqual([]);
+  expect((await shop.rewrite(handler, to, { answers: { ...given, ...answers } })).reasons).toEqual([]);
 }
 
 export const base = shopFiles([]);

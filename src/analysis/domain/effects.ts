@@ -156,6 +156,8 @@ export interface Capture {
   readonly classes: readonly string[] | 'all' | 'call';
   /** A deferred message for the same database joins its transaction. */
   readonly joinsDeferred?: boolean;
+  /** The scope may begin after the writes that its messages announce. */
+  readonly isQuiet?: boolean;
 }
 
 /** Code that the analysis could not look into, as the two parts of a hint. */

@@ -15,6 +15,8 @@ export interface Occurrence<E> {
   readonly during?: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around it go over. */
   readonly rows?: readonly string[];
+  /** Of a publish that a quiet scope stores: the scope stands for the writes outside it too. */
+  readonly isQuiet?: boolean;
   /** Of a publish that a scope holds back until this transaction is committed. `isStored`: the scope also stores it there. */
   readonly waitsFor?: { readonly transaction: Transaction; readonly commit: Commit; readonly isStored: boolean };
 }

@@ -241,7 +241,7 @@ function toFinding(
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
   const stage =
-    isLost && (isStored(entry.walk, publish, decisive) || pairs.every((pair) => pair.isStored === true))
+    (isLost && isStored(entry.walk, publish, decisive)) || pairs.every((pair) => pair.isStored === true)
       ? ('dual-publish' as const)
       : ('legacy' as const);
   const calls = publish.stack.slice(depth);

@@ -46,6 +46,8 @@ export interface Captured {
   readonly end: Commit;
   readonly store: Omit<Occurrence<StoreEffect>, 'transaction'> | null;
   readonly isSent: boolean;
+  /** A quiet scope stores it. */
+  readonly isQuiet?: boolean;
 }
 
 /** Returns null for a publish that the scopes do not see: one on a broker's own client, unless it goes through a port. */
@@ -70,7 +72,12 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
     transaction: { kind: 'connection' },
     isAlsoSent: isSent,
   };
-  return { end: outermost.end, store: { effect: store, stack: stack.slice(0, scope.depth) }, isSent };
+  return {
+    end: outermost.end,
+    store: { effect: store, stack: stack.slice(0, scope.depth) },
+    isSent,
+    isQuiet: scope.isQuiet === true,
+  };
 }
 
 /** Whether a scope lists the messages of a deferred dispatch: it stores them without waiting for the current bus. */

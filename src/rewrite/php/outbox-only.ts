@@ -28,6 +28,9 @@ import { classAround, isTestFile } from './source/project.js';
 import { assignedValues, ENVELOPE } from './trace/types.js';
 import { isThroughPort } from './scoped/ports.js';
 import { planScoped } from './scoped/dual-publish.js';
+import { planQuiet } from './quiet/dual-publish.js';
+import { canHoldCommits } from './rules/run-time.js';
+import { supports } from '../../generate/code/api-level.js';
 import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =
@@ -54,7 +57,8 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (others.length === findings.length) {
-    const result = planScoped(plan, findings, 'storeOnly');
+    const isQuiet = canHoldCommits(context) && supports(context.workspace, context.service, 'quietScope');
+    const result = (isQuiet ? planQuiet : planScoped)(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }
   if (others[0] !== undefined)

@@ -1,16 +1,19 @@
 import { OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { API_PLATFORM_WRITE } from '../../ir/php.js';
-import { findSymfonyObstacle } from '../../generate/symfony/application.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
-import { Verdict } from '../engine/verdict.js';
+import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
+import { questionId, Verdict } from '../engine/verdict.js';
 import { PhpCode } from './trace/code.js';
 import { planExplicit } from './explicit/dual-publish.js';
 import { planScoped } from './scoped/dual-publish.js';
 import { planInboxScope } from './scoped/inbox.js';
 import { planOutboxOnly } from './outbox-only.js';
-import type { Plan } from './rules/plan-state.js';
+import { planQuiet } from './quiet/dual-publish.js';
+import { idOf, type Plan } from './rules/plan-state.js';
+import { canHoldCommits } from './rules/run-time.js';
+import { withProtection } from './scoped/scope.js';
 import { planTransaction } from './explicit/transaction.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { isAfterFlush } from './scoped/flush-listener.js';
@@ -18,11 +21,13 @@ import { isAfterFlush } from './scoped/flush-listener.js';
 /** The one codemod whose result calls no generated code. */
 export const PLAIN_TRANSACTION = 'symfony-transaction';
 
+const SCOPED = 'symfony-scoped';
+
 function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
-/** Plans the rewrite of a PHP handler whose stage has been checked. The explicit form comes first; a scope takes the rest. */
+/** Plans the rewrite of a PHP handler whose stage has been checked. It gets a quiet scope unless its owner chooses another form. */
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
@@ -32,25 +37,44 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
     }),
   });
   if (to === 'outbox-only') return attempt('symfony-outbox-only', planOutboxOnly);
+  // Such a listener runs after the commit unless its flush is held as a whole.
+  if (findings.some(isAfterFlush)) return attempt(SCOPED, planScoped);
   const isPlain = findings.every(needsOnlyTransaction);
-  const [id, planFirst] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
-  const explicit = context.form === 'captured' || findings.some(isAfterFlush) ? null : attempt(id, planFirst);
-  if (explicit !== null && (explicit.result.kind === 'edits' || context.form === 'explicit')) return explicit;
-  const scoped = attempt('symfony-scoped', planScoped);
-  const prefersPlain = isPlain && explicit !== null && asksEnough(explicit.result, scoped.result, context);
-  return prefersPlain ? explicit : scoped;
+  if (context.form === 'explicit') {
+    const [id, plan] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
+    return attempt(id, (state, all) => withProtection(plan(state, all), 'all-writes'));
+  }
+  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPED, planClosed);
+  const quiet = attempt(SCOPED, planQuiet);
+  return isPlain ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
 }
 
-/**
- * A plain transaction needs no generated code, so it may only lack answers where a scope is refused. Its questions must not hide
- * a better choice that a scope has once its code is there.
- */
-function asksEnough(plain: CodemodResult, scoped: CodemodResult, { workspace, service }: CodemodContext): boolean {
-  if (plain.kind !== 'blocked' || plain.reasons.length > 0 || scoped.kind !== 'blocked' || scoped.reasons.length === 0)
-    return false;
-  const needsSetup =
-    scoped.reasons.every(({ code }) => code === 'no-outbox') && findSymfonyObstacle(workspace, service) === null;
-  return !needsSetup || JSON.stringify(plain.questions) === JSON.stringify(scoped.questions);
+/** The answer `close`, or one to a question that only follows it. */
+function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: CodemodContext): boolean {
+  const answerTo = (kind: string): string | undefined => answers[questionId(kind, file, name)];
+  if (answerTo('gap') !== undefined) return answerTo('gap') === 'close';
+  return (
+    Object.keys(answers).some((id) => id.startsWith(`${questionId('external', file, name)}:`)) ||
+    answerTo('throw') === PHP_ROLL_BACK.value ||
+    answerTo('batch') === PHP_ONE_TRANSACTION.value
+  );
+}
+
+function planClosed(plan: Plan, findings: HandlerFindings): CodemodResult {
+  const id = idOf(plan, 'gap');
+  if (plan.verdict.answerTo(id) === 'close') plan.verdict.answered[id] = 'close';
+  return planScoped(plan, findings);
+}
+
+/** A message for `doctrine://` can do without generated code. */
+function withPlainAlternative(result: CodemodResult): CodemodResult {
+  if (result.kind !== 'blocked') return result;
+  const hint =
+    "With '--form explicit' it needs no generated code, and gets a plain transaction that an error rolls back.";
+  const reasons = result.reasons.map((each) =>
+    each.code === 'no-outbox' ? { ...each, message: `${each.message} ${hint}` } : each,
+  );
+  return { ...result, reasons };
 }
 
 /** Doctrine fires these inside the transaction of a flush, or can be made to. */

@@ -15,7 +15,7 @@ import { siteOf, toDoubt, toWrite } from './effects.js';
 import { entityNameOf, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
 import { dispatchEvent } from './event-dispatcher.js';
-import { callGenerated } from './generated-code.js';
+import { callGenerated, openQuietScope } from './generated-code.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { dispatchMessage, sendToTransport } from './messenger.js';
 import { messageClassesOf, transportsOf } from './routing.js';
@@ -25,7 +25,8 @@ export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
 /** Evaluates a method call on an object of a library. Null: the model does not know it. */
 export function callMethod(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const { generated, gapOfClass } = projectOf(state);
-  if (generated.has(receiver.module)) return callGenerated(state, frame, call);
+  if (generated.has(receiver.module))
+    return call.method === 'quiet' ? openQuietScope(state, frame, receiver, call) : callGenerated(state, frame, call);
   const special = state.specialExternal(receiver.module, `${receiver.module}.${call.method ?? ''}`);
   if (special !== undefined) return callWrapper(state, frame, special, call);
   const gap = gapOfClass(receiver.module);

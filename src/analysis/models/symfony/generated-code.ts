@@ -2,6 +2,7 @@ import { shortName } from '../../../ir/php.js';
 import type { Capture, Node } from '../../domain/effects.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { callMember, type Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { typeValue } from '../../interpreter/typing.js';
@@ -14,6 +15,20 @@ import { siteOf, toTransaction } from './effects.js';
 import { openEnvelopes, wrap } from './envelopes.js';
 import { messageClassesOf } from './routing.js';
 
+/** Where the calls of `quiet` begin. The call of a scope on its result begins there too. */
+const quietStartsOf = modelState(() => new Set<string>());
+
+function startOf(frame: Frame, call: Call): string {
+  const { file, start } = siteOf(frame, call).span;
+  return `${file}:${start}`;
+}
+
+/** Evaluates `$outbox->quiet()`, whose result has the scopes of the outbox. */
+export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
+  quietStartsOf(state).add(startOf(frame, call));
+  return outbox;
+}
+
 /** Evaluates a call on the generated `Outbox` or `Inbox`. */
 export function callGenerated(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
@@ -23,7 +38,8 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
     case 'dualPublish':
     case 'storeOnly': {
       const classes = itemsAmong([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
-      const capture: Capture = { stage: call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish', classes };
+      const stage = call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish';
+      const capture: Capture = { stage, classes, isQuiet: quietStartsOf(state).has(startOf(frame, call)) };
       return runScope(state, frame, { work: second, capture, before: [] }, call);
     }
     case 'handleOnce': {

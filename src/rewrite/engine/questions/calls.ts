@@ -25,10 +25,11 @@ export const PHP_COMMIT_BEFORE: Choice = {
   text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
 };
 
-export function phpAfterChoice(lateFailure: string): Choice {
+export function phpAfterChoice(mayThrow: boolean): Choice {
+  const failure = mayThrow ? ' If it fails, the caller still gets the error, but the messages after it are sent.' : '';
   return {
     value: 'after',
-    text: `It runs after the commit, in the old order. The relay does not wait for it. ${lateFailure}`,
+    text: `It runs after the commit, in the old order, and its arguments are computed only then. The relay does not wait for it.${failure}`,
   };
 }
 

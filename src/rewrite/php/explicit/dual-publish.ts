@@ -67,14 +67,13 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   return toResult(plan, [...imports.edits(), ...edits], [scope], [ALL_OR_NOTHING, DEPLOY_FIRST]);
 }
 
-/** A scope leaves the calls that a test's doubles get as they are. This form does not, so it needs to be asked for. */
+/** A scope leaves the calls that a test's doubles get as they are. This form does not. */
 function checkTests(plan: Plan, handler: Located): void {
   const owner = classAround(handler);
   const sites = owner === null ? [] : findConstructions(plan.code.project, owner, nameOf(handler.file, handler.node));
   if (sites.length === 0) return;
   const why =
-    "A mocked 'wrapInTransaction' does not run its closure, and the bus gets an envelope in place of the message; '--form captured' avoids both.";
-  if (plan.code.context.form !== 'explicit') refuse('constructed-by-hand', why);
+    "A mocked 'wrapInTransaction' does not run its closure, and the bus gets an envelope in place of the message; the default form avoids both.";
   askAboutTests(plan, sites, why);
 }
 

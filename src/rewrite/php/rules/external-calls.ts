@@ -12,10 +12,6 @@ import { followsOpenWrite, statementsAround, type CommitPoint } from './partial-
 import { answerTo, idOf, type ScopePlan } from './plan-state.js';
 import { PHP_COMMIT_BEFORE, PHP_INSIDE, phpAfterChoice, phpExternalText } from '../../engine/questions/calls.js';
 
-const LATE_FAILURE = 'If it fails, the caller still gets the error, but the messages after it are sent.';
-
-const AFTER = phpAfterChoice(LATE_FAILURE);
-
 const AS_TODAY = {
   value: PHP_COMMIT_BEFORE.value,
   reason: 'The call then finds the earlier writes committed, as it does today, and no rollback can undo them.',
@@ -36,9 +32,9 @@ export function checkExternalCalls(plan: ScopePlan): void {
     else if (decideAlone(plan, name, late, points.length > 0) === PHP_COMMIT_BEFORE.value)
       plan.partial?.points.push(...points);
   }
-  // The id tells which calls an answer was given for. An answer for all of them overrides their defaults.
+  // The id tells which calls an answer was given for. An answer for all of them covers each.
   const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === PHP_INSIDE.value;
-  const open = isAnswered ? rest : takeDefaults(plan, rest);
+  const open = isAnswered ? rest : placeEach(plan, rest);
   if (open.size > 0) plan.verdict.decide(toQuestion(plan, joinNames([...open.keys()]), [...open.values()]));
   const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
   if (early.length > 0)
@@ -47,8 +43,8 @@ export function checkExternalCalls(plan: ScopePlan): void {
 
 type CallsByName = ReadonlyMap<string, readonly Step[]>;
 
-/** Places the calls that need no question, and returns the others. */
-function takeDefaults(plan: ScopePlan, calls: CallsByName): CallsByName {
+/** Asks about the calls that can wait for the commit, keeps the reads in their place, and returns the others. */
+function placeEach(plan: ScopePlan, calls: CallsByName): CallsByName {
   const deferrals = findDeferrals(plan, [...calls.values()].flat());
   plan.partial?.deferrals.push(...deferrals);
   const open = new Map<string, readonly Step[]>();
@@ -57,9 +53,8 @@ function takeDefaults(plan: ScopePlan, calls: CallsByName): CallsByName {
     const waiting = group.filter((step) => own.some(({ steps }) => steps.includes(step)));
     const staying = group.filter((step) => !waiting.includes(step));
     if (waiting.length > 0) {
-      const failure = own.some(({ mayThrow }) => mayThrow) ? ` ${LATE_FAILURE}` : '';
-      const note = `${listOf(waiting)} runs after the commit, in the old order. The relay does not wait for it.${failure}`;
-      plan.verdict.assume(toQuestion(plan, name, [waiting], AFTER), AFTER.value, note);
+      const after = phpAfterChoice(own.some(({ mayThrow }) => mayThrow));
+      plan.verdict.decide(toQuestion(plan, name, [waiting], after));
     }
     if (!staying.every((step) => isHarmlessRead(plan, step))) open.set(name, staying);
     else if (staying.length > 0) decideAlone(plan, name, staying, false);

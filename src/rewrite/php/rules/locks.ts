@@ -98,7 +98,7 @@ function holdsNoWrite(steps: readonly Step[], release: Step): boolean {
 }
 
 /** A middleware that locks does so around the handlers that a dispatch runs at once. */
-function findMiddlewareRelease({ code, steps }: ScopePlan): Step | undefined {
+export function findMiddlewareRelease({ code, steps }: ScopePlan): Step | undefined {
   const isDispatch = (level: Level): boolean => {
     const callee = code.resolved(level)?.callee;
     return callee?.kind === 'external' && callee.module.includes('\\Messenger\\');

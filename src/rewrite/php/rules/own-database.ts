@@ -12,8 +12,12 @@ import type { ScopePlan } from './plan-state.js';
 export const ONE_TRANSACTION =
   'The messages go into a table of the same database, so the handler needs no outbox and no further stage. They now commit together with the writes, and an error before the last of them rolls all back.';
 
-export const OWN_DATABASE =
-  "Before this goes live, run 'bin/console messenger:setup-transports': a transport cannot create its table inside a transaction. Check that production does not replace the transport's 'doctrine://' DSN. If it does, set that DSN in '.env.prod', undo this and run it again.";
+const KEEP_DSN =
+  "Check that production does not replace the transport's 'doctrine://' DSN. If it does, set that DSN in '.env.prod', undo this and run it again.";
+
+export const OWN_DATABASE = `Before this goes live, run 'bin/console messenger:setup-transports': a transport cannot create its table inside a transaction. ${KEEP_DSN}`;
+
+export const QUIET_OWN_DATABASE = `A message for 'doctrine://' goes into a table of the same database and now commits with the write, so it needs no relay and no further stage. ${KEEP_DSN}`;
 
 export function needsOnlyTransaction({ publish, stage }: Finding): boolean {
   return publish.transport === 'same-database' && publish.bus === 'messenger' && stage === 'legacy';

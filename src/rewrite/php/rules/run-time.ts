@@ -1,6 +1,8 @@
 /** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
 import { hasSymfonyCode } from '../../../generate/symfony/application.js';
 import { readClass } from '../../../generate/symfony/layout.js';
+import { composerVersion } from '../../../workspace/composer.js';
+import type { CodemodContext } from '../../engine/codemod.js';
 import type { Plan } from './plan-state.js';
 import { supports } from '../../../generate/code/api-level.js';
 
@@ -9,16 +11,39 @@ export function hasCurrentScopes({ code: { context } }: Plan): boolean {
   return supports(context.workspace, context.service, 'commitSoFar');
 }
 
-/** The interface does not require this method, so a team's own implementation may lack it. */
+/** The interface does not require every method, so a team's own implementation may lack one. */
+function findImplementationWithout({ code: { project, context } }: Plan, method: string): string | undefined {
+  return project.filesMentioning('OutboxInterface').find((file) => {
+    const text = context.workspace.read(file) ?? '';
+    return /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes(`function ${method}(`);
+  });
+}
+
 export function hasAfterCommit(plan: Plan): boolean {
-  const { project, context } = plan.code;
-  const isMissing = project
-    .filesMentioning('OutboxInterface')
-    .map((file) => context.workspace.read(file) ?? '')
-    .some(
-      (text) => /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes('function afterCommit('),
+  const { workspace, service } = plan.code.context;
+  return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');
+}
+
+/** A quiet scope works below DBAL, through the middleware classes of DBAL 3.3. */
+export function canHoldCommits({ workspace, service }: CodemodContext): boolean {
+  const [major = Infinity, minor = Infinity] = composerVersion(workspace, service.root, 'doctrine/dbal') ?? [];
+  return major > 3 || (major === 3 && minor >= 3);
+}
+
+/** Refuses generated code that has no quiet scope. */
+export function requireQuietScope(plan: Plan): void {
+  const { workspace, service } = plan.code.context;
+  const lacking = findImplementationWithout(plan, 'quiet');
+  if (!supports(workspace, service, 'quietScope') || (lacking !== undefined && plan.code.isGenerated(lacking)))
+    plan.verdict.refuse(
+      'no-outbox',
+      `The code in '${service.outbox}' lacks what this rewrite calls. Run 'outboxify update --write'.`,
     );
-  return !isMissing && supports(context.workspace, context.service, 'phpAfterCommit');
+  else if (lacking !== undefined)
+    plan.verdict.refuse(
+      'no-outbox',
+      `'${lacking}' implements 'OutboxInterface' without the method 'quiet', which this rewrite calls. Add it, and run this again.`,
+    );
 }
 
 /** Refuses generated code that is too old, or lacks a file. */

@@ -1,9 +1,19 @@
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from './plan-state.js';
-import { ancestorsOf, argumentValues, describe, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
+import {
+  ancestorsOf,
+  argumentValues,
+  contains,
+  describe,
+  findAll,
+  isCall,
+  nameOf,
+  type Located,
+} from '../source/nodes.js';
 import {
   levelsOf,
   rethrows,
+  rootOf,
   closuresAround,
   triesAround,
   swallowersOf,
@@ -45,7 +55,7 @@ export function checkSends(plan: ScopePlan): boolean {
 }
 
 /** Messenger serializes such a message when the handler has ended. A scope does so at the dispatch. */
-function checkLaterChange({ verdict }: ScopePlan, step: Step): void {
+export function checkLaterChange({ verdict }: ScopePlan, step: Step): void {
   if (!sourceOf(step.file, step.frame.fn).includes('DispatchAfterCurrentBusStamp')) return;
   for (const { file, node, frame } of levelsOf(step)) {
     const [argument] = argumentValues(node);
@@ -83,7 +93,7 @@ function checkFailurePath(plan: ScopePlan, step: Step): void {
 }
 
 /** The envelope that a dispatch returns in a scope has not been to the broker. */
-function checkResult({ verdict }: ScopePlan, step: Step): void {
+export function checkResult({ verdict }: ScopePlan, step: Step): void {
   for (const level of levelsOf(step).toReversed()) {
     const use = useOf(level);
     if (use === 'returned') continue;
@@ -104,8 +114,9 @@ export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
 
 const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
 
-function checkClosures({ verdict }: ScopePlan, step: Step): void {
-  const later = closuresAround(step).find(({ file, node }) => {
+export function checkClosures({ verdict, region }: ScopePlan, step: Step): void {
+  const inside = closuresAround(step).filter((closure) => contains(region, rootOf(closure).node));
+  const later = inside.find(({ file, node }) => {
     const call = node.parent?.type === 'argument' ? node.parent.parent?.parent : null;
     return call != null && (RUNS_LATER.test(nameOf(file, call)) || /^new \S*Streamed/.test(sourceOf(file, call)));
   });

@@ -20,7 +20,7 @@ import type { PhpCode } from '../trace/code.js';
 import { reachOf, tablesReadBy } from '../trace/reads.js';
 import { surveyOf } from '../trace/traces.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
-import { mayPrecede, rootOf, loopsAround, type Level, type Step } from '../trace/steps.js';
+import { isSameUnit, isWrite, mayPrecede, rootOf, loopsAround, unitOf, type Level, type Step } from '../trace/steps.js';
 import { findTimedColumns, hasUniqueKey } from '../trace/tables.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import type { ScopePlan } from './plan-state.js';
@@ -40,10 +40,29 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   if (code.isOnMysql) return checkSnapshot(plan);
   const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
   const tied = findPair(timed, points, (one, other) => one.table === other.table);
-  const isOrdered = ({ table, entity }: RowChange): boolean =>
-    [table, toTableKey(shortName(entity?.name ?? table))].some((name) => isOrderedByTime(code.context, name));
-  if (tied !== null) askAbout(plan, toTimeQuestion(...tied, timed.some(isOrdered)));
+  const isOrdered = timed.some((change) => isOrderedByItsTime(code, change));
+  if (tied !== null) askAbout(plan, toTimeQuestion(...tied, isOrdered));
   return false;
+}
+
+function isOrderedByItsTime({ context }: PhpCode, { table, entity }: RowChange): boolean {
+  return [table, toTableKey(shortName(entity?.name ?? table))].some((name) => isOrderedByTime(context, name));
+}
+
+/** Returns the statements whose rows would get the time of an earlier write from PostgreSQL, where their order matters. */
+export function findTiedInserts({ code, steps }: ScopePlan): readonly Step[] {
+  if (code.isOnMysql || steps.filter(isWrite).length < 2) return [];
+  const timed = findRowChanges(code, steps, []).filter((change) => change.kind === 'insert' && takesTime(code, change));
+  const isTied = (change: RowChange): boolean =>
+    timed.some((first) => first.table === change.table && isNewlyJoined(first.step, change.step));
+  return timed.filter((change) => isTied(change) && isOrderedByItsTime(code, change)).map(({ step }) => step);
+}
+
+/** Returns the reads that would miss the writes of other calls, unless this call's writes are committed first. */
+export function findBlindReads(plan: ScopePlan): readonly Step[] {
+  const reads = plan.steps.filter(({ kind }) => kind === 'read');
+  const changes = reads.length === 0 ? [] : findRowChanges(plan.code, plan.steps, []);
+  return reads.filter((read) => findHiddenChange(plan, changes, read) !== undefined);
 }
 
 function askAbout({ subject, verdict }: ScopePlan, hazard: HazardQuestion): void {
@@ -58,20 +77,24 @@ function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
       if (reachOf(read) === 'row') continue;
       return askAbout(plan, toVisibilityQuestion('a flush', describe(read)));
     }
-    const earlier = changes.filter(({ step }) => step.index < read.index);
-    const reach = earlier.length === 0 ? 'row' : reachOf(read);
-    if (reach === 'row') continue;
-    const tables = tablesReadBy(plan.code, read);
-    const change = earlier.find(
-      ({ step, kind, table, entity }) =>
-        (reach === 'set' || kind === 'insert') &&
-        step.kind !== 'read' &&
-        (tables.has(table) || tables.has(toTableKey(shortName(entity?.name ?? table)))) &&
-        isNewlyJoined(step, read) &&
-        !isCommittedBetween(plan.partial?.points ?? [], step, read),
-    );
+    const change = findHiddenChange(plan, changes, read);
     if (change !== undefined) return askAbout(plan, toVisibilityQuestion(describe(change.source), describe(read)));
   }
+}
+
+function findHiddenChange(plan: ScopePlan, changes: readonly RowChange[], read: Step): RowChange | undefined {
+  const earlier = changes.filter(({ step }) => step.index < read.index);
+  const reach = earlier.length === 0 ? 'row' : reachOf(read);
+  if (reach === 'row') return undefined;
+  const tables = tablesReadBy(plan.code, read);
+  return earlier.find(
+    ({ step, kind, table, entity }) =>
+      (reach === 'set' || kind === 'insert') &&
+      step.kind !== 'read' &&
+      (tables.has(table) || tables.has(toTableKey(shortName(entity?.name ?? table)))) &&
+      isNewlyJoined(step, read) &&
+      !isCommittedBetween(plan.partial?.points ?? [], step, read),
+  );
 }
 
 /** A region may begin at its first flush, which also writes what the function has changed before it. */
@@ -82,19 +105,9 @@ function findPendingChanges({ code, region: { file, fn, start } }: ScopePlan): r
     .filter(({ kind }) => kind === 'change');
 }
 
-/** Returns what commits a step today: the outermost transaction of the code's own, or else the step itself. */
-function unitOf(step: Step): Level {
-  return step.transactions[0] ?? step;
-}
-
-function commitTogether(first: Step, second: Step): boolean {
-  const [one, other] = [unitOf(first), unitOf(second)];
-  return one.node === other.node && one.frame === other.frame;
-}
-
 /** Whether one call can run both steps, or one step twice, and today not in one transaction. */
 function isNewlyJoined(first: Step, second: Step): boolean {
-  return commitTogether(first, second) ? loopsAround(unitOf(first)).length > 0 : mayPrecede(first, second);
+  return isSameUnit(first, second) ? loopsAround(unitOf(first)).length > 0 : mayPrecede(first, second);
 }
 
 /** Describes the first two changes, or one change twice, that pass a test and are to share a transaction. */
@@ -135,7 +148,7 @@ function findOpposedInserts(
 }
 
 function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
-  if (commitTogether(step, other.step)) return keys().some((key) => key.includes(VARYING));
+  if (isSameUnit(step, other.step)) return keys().some((key) => key.includes(VARYING));
   // An entity's key holds the id that it was loaded by.
   const isWithin = (some: readonly string[], others: readonly string[]): boolean =>
     some.every((key) => others.some((each) => each === key || each.endsWith(`${key})`)));
@@ -150,7 +163,7 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
       (each) =>
         each.kind === 'update' &&
         each.table === table &&
-        (commitTogether(each.step, step) || (each.step.index < step.index && mayPrecede(each.step, step))),
+        (isSameUnit(each.step, step) || (each.step.index < step.index && mayPrecede(each.step, step))),
     );
   const mayReferTo = (child: RowChange, { entity }: RowChange): boolean =>
     child.entity === null ||

@@ -36,9 +36,14 @@ function sqlOf({ file, node }: Step): string {
   return sourceOf(file, argumentValues(node)[0]);
 }
 
+/** Whether a statement changes the role or a setting of the connection. */
+export function isSetting(step: Step): boolean {
+  return SETTING.test(sqlOf(step));
+}
+
 /** PostgreSQL undoes a SET or RESET with a rollback, and keeps a SET LOCAL beyond a savepoint. */
 export function checkSettings({ code, steps, verdict }: ScopePlan): void {
-  const settings = code.isOnMysql ? [] : steps.filter((step) => SETTING.test(sqlOf(step)));
+  const settings = code.isOnMysql ? [] : steps.filter(isSetting);
   if (settings.length === 0) return;
   const queries = steps.filter((step) => (isWrite(step) || step.kind === 'read') && !settings.includes(step));
   const locals = settings.filter((step) => LOCAL.test(sqlOf(step)));

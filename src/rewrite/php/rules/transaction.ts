@@ -104,9 +104,14 @@ const DATABASE_ERRORS =
 const NOT_IN_TRANSACTION =
   /['"\n]\s*(?:TRUNCATE\s|(?:CREATE|ALTER|DROP)\s+(?:UNIQUE\s+|TEMPORARY\s+)?(?:TABLE|INDEX|VIEW|SCHEMA|DATABASE)\b|LOCK\s+TABLES?\b|VACUUM\b|(?:START\s+TRANSACTION|BEGIN|COMMIT)\s*;?['"])/;
 
+/** Whether a statement changes the schema, locks tables or ends a transaction. */
+export function needsOwnTransaction(step: Step): boolean {
+  return NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn));
+}
+
 function checkStatements({ code, steps, verdict }: ScopePlan): void {
   for (const step of steps.filter(({ kind }) => kind === 'statement')) {
-    if (NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn)))
+    if (needsOwnTransaction(step))
       verdict.refuse(
         'query-unsupported',
         `${describe(step)} changes the schema, locks tables or ends a transaction, which does not work inside another one. Move it before the write.`,

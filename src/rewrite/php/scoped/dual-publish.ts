@@ -10,13 +10,23 @@ import { surveyOf, traceRegion } from '../trace/traces.js';
 import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkGeneratedCode } from '../rules/service.js';
-import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult, type ScopeMethod } from './scope.js';
+import {
+  blocked,
+  checkScope,
+  isBlocked,
+  readFunction,
+  renderScope,
+  toResult,
+  withProtection,
+  type ScopeMethod,
+} from './scope.js';
 import { closureHead, planCaptures, wrapRegion } from '../source/closure.js';
 import { Imports } from '../source/imports.js';
-import { contains, type Located } from '../source/nodes.js';
+import { contains, describe, type Located } from '../source/nodes.js';
 import { referenceTakers } from '../source/references.js';
 import type { Region } from '../source/region.js';
 import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
+import type { CommitPoint } from '../rules/partial-commits.js';
 import { hasCurrentScopes, requireGenerated } from '../rules/run-time.js';
 import { indentableLines, indentAt, indentUnit, insert, replace, startsLine, withComments } from '../source/layout.js';
 import { classAround } from '../source/project.js';
@@ -33,7 +43,7 @@ const JOINED =
 export const DEPLOY_FIRST =
   "Before this goes live, run the outbox's migration and restart the workers and the relay with the generated code: messages now carry its EventIdStamp.";
 
-/** Puts a scope around the writes and publishes of a handler. */
+/** Puts a scope around the writes and publishes of a handler that holds them all in one transaction. */
 export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
@@ -59,7 +69,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
       scope,
       edits: [
         ...wrapRegion(each.region, captures, [wrapper]),
-        ...insertCommits(each, injector),
+        ...insertCommits(each.region, each.partial?.points ?? [], injector),
         ...deferStatements(each, injector),
         ...edits,
       ],
@@ -83,8 +93,13 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
       'outbox',
       scopes.some(({ isReadCommitted }) => isReadCommitted),
     );
-  if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
-  return toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  const result = isBlocked(plan)
+    ? blocked(plan, renderSnippet(findings))
+    : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
+  return cut === undefined
+    ? withProtection(result, 'all-writes')
+    : withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
 }
 
 function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
@@ -102,9 +117,13 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   return plans;
 }
 
-function insertCommits({ region: { file, start }, partial }: ScopePlan, injector: Injector): readonly Edit[] {
+export function insertCommits(
+  { file, start }: Region,
+  points: readonly CommitPoint[],
+  injector: Injector,
+): readonly Edit[] {
   const call = `${injector.use('Outbox')}->commitSoFar();`;
-  const edits = (partial?.points ?? []).map(({ statement, side }) => {
+  const edits = points.map(({ statement, side }) => {
     const indent = indentAt(file.text, statement.start) + (startsLine(file.text, start) ? indentUnit(file) : '');
     const isOnOwnLine = startsLine(file.text, statement.start);
     const range = isOnOwnLine ? withComments(file, statement) : statement;
@@ -161,7 +180,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
 }
 
 const PORT_SNIPPET = `// A scope does not see a call of a broker's client. Move that into a service, and give it a PortRoute and its message a Route.
-$this->outbox->dualPublish([YourMessage::class], function (): void {
+$this->outbox->quiet()->dualPublish([YourMessage::class], function (): void {
     // The writes, with their flush.
     $this->outbox->publishThrough(YourPublisher::class, 'publish', [new YourMessage()]);
 });`;
@@ -179,7 +198,7 @@ export function renderSnippet(findings: HandlerFindings): string {
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
     '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
-    `$this->outbox->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
+    `$this->outbox->quiet()->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,
     '});',

@@ -1,7 +1,8 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
-import type { CodemodResult } from '../../../core/outcome.js';
+import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { symfonyRuntimeChanges } from '../../../generate/symfony/whitelist.js';
+import { describeProtection } from '../../engine/questions/protection.js';
 import type { Injector } from './injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { findStoredCalls, isThroughPort, rewritePortCall, type StoredCalls } from './ports.js';
@@ -18,6 +19,7 @@ import { checkMovable, type Wrapper } from '../source/closure.js';
 import type { Imports } from '../source/imports.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
 import type { Located } from '../source/nodes.js';
+import type { Step } from '../trace/steps.js';
 import { renderDoubles } from '../project-tests/doubles.js';
 
 export type ScopeMethod = 'dualPublish' | 'storeOnly';
@@ -36,31 +38,13 @@ export interface Scope extends StoredCalls {
 /** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
 export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = []): Scope {
   const { portCalls, clientCalls } = findStoredCalls(plan);
-  // A port runs after the commit, so it counts as one publish.
-  const steps = plan.steps.flatMap((step) => {
-    const call = [...portCalls, ...clientCalls].find((each) => stepsBelow([step], each).length > 0);
-    return call === undefined ? step : step.kind === 'publish' ? { ...step, ...call } : [];
-  });
-  const outer = { ...plan, steps };
-  const stored = plan.findings.filter((each) => !(needsOnlyTransaction(each) && sendsInTransaction(plan)));
-  const dispatched = [...new Set([...stored.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages])];
-  for (const message of dispatched) {
-    checkMessage(plan, message);
-    checkConsumer(plan, message);
-  }
-  if (clientCalls.length > 0) noteUnseenFields(plan, "the client's message");
+  const outer = { ...plan, steps: withoutPortSteps(plan.steps, { portCalls, clientCalls }) };
+  const messages = checkMessages(plan, { portCalls, clientCalls }, otherMessages);
   checkDeferredHandlers(plan);
   checkMovable(plan.region, plan.verdict);
   checkTransaction(outer);
   const isReadCommitted = checkSharedTransaction(outer);
   checkConnection(outer);
-  const messages = [
-    ...new Set([
-      ...dispatched,
-      ...portCalls.map(({ message }) => message),
-      ...clientCalls.map(() => plan.code.generatedClass('ClientCall')),
-    ]),
-  ];
   return {
     method: 'dualPublish',
     messages,
@@ -70,6 +54,36 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
     isReadCommitted,
     keeps: plan.partial?.keeps === true,
   };
+}
+
+/** A port runs after the commit, so it counts as one publish. */
+export function withoutPortSteps(steps: readonly Step[], { portCalls, clientCalls }: StoredCalls): readonly Step[] {
+  return steps.flatMap((step) => {
+    const call = [...portCalls, ...clientCalls].find((each) => stepsBelow([step], each).length > 0);
+    return call === undefined ? step : step.kind === 'publish' ? { ...step, ...call } : [];
+  });
+}
+
+/** Checks that the messages of a region can be stored, and returns the classes that its scope lists. */
+export function checkMessages(
+  plan: ScopePlan,
+  { portCalls, clientCalls }: StoredCalls,
+  otherMessages: readonly string[] = [],
+): readonly string[] {
+  const stored = plan.findings.filter((each) => !(needsOnlyTransaction(each) && sendsInTransaction(plan)));
+  const dispatched = [...new Set([...stored.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages])];
+  for (const message of dispatched) {
+    checkMessage(plan, message);
+    checkConsumer(plan, message);
+  }
+  if (clientCalls.length > 0) noteUnseenFields(plan, "the client's message");
+  return [
+    ...new Set([
+      ...dispatched,
+      ...portCalls.map(({ message }) => message),
+      ...clientCalls.map(() => plan.code.generatedClass('ClientCall')),
+    ]),
+  ];
 }
 
 export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly string[] {
@@ -133,6 +147,13 @@ export function isBlocked({ verdict }: Plan): boolean {
 
 export function blocked({ verdict: { reasons, questions } }: Plan, snippet: string): CodemodResult {
   return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? snippet : null };
+}
+
+/** States the protection of a form that holds all its writes in one transaction, or in the parts that its owner has chosen. */
+export function withProtection(result: CodemodResult, protection: Protection, place = ''): CodemodResult {
+  if (result.kind === 'edits')
+    return { ...result, protection, followUps: [describeProtection(protection, place), ...result.followUps] };
+  return result.kind === 'blocked' && result.reasons.length === 0 ? { ...result, protection } : result;
 }
 
 /** Completes edits with the whitelist entries for what the scopes store. */

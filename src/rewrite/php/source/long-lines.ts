@@ -5,7 +5,7 @@ import type { Range } from '../../../ir/facts.js';
 import type { Change } from '../../../workspace/sink.js';
 import { isPhp } from '../../engine/languages.js';
 import { indentableLines, indentAt, indentUnit, insert, LITERALS, replace } from './layout.js';
-import { findAll, type PhpFile } from './nodes.js';
+import { findAll, nameOf, type PhpFile } from './nodes.js';
 import { parseFile } from './project.js';
 
 /** The soft limit of PSR-12. */
@@ -33,9 +33,10 @@ function findLongLines(text: string): readonly Range[] {
     .map(({ 0: line, index }) => ({ start: index, end: index + line.length }));
 }
 
-/** Returns the list that takes up most of the line. */
+/** Returns the list that takes up most of the line. The options of a quiet scope stay together if they can. */
 function chooseList(file: PhpFile, line: Range): PhpNode | undefined {
-  const width = ({ start, end }: PhpNode): number => Math.min(end, line.end) - start;
+  const width = ({ start, end, parent }: PhpNode): number =>
+    parent !== null && nameOf(file, parent) === 'quiet' ? 0 : Math.min(end, line.end) - start;
   return findAll(
     [file.root],
     ({ type, start, children: [first] }) =>

@@ -91,7 +91,14 @@ function isEvent(node: PhpNode): boolean {
   );
 }
 
+/** Whether a call is `dualPublish`, `storeOnly` or `transactional` of a quiet scope. */
+export function isQuietScope({ file, node }: Located): boolean {
+  const object = fieldOf(node, 'object');
+  return object !== undefined && isCall(object) && nameOf(file, object) === 'quiet';
+}
+
 function runsTransaction(code: PhpCode, call: Located): boolean {
+  if (isQuietScope(call)) return false;
   const name = nameOf(call.file, call.node);
   // What such a scope has written may stand before its end, as it would without the scope.
   if (/\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(call.file, call.node)) && name !== 'handleOnce') return false;
@@ -115,6 +122,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   const name = nameOf(call.file, call.node);
   const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
   if (call.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return ['exit'];
+  if (isQuietScope(call) || (name === 'quiet' && /outbox/i.test(receiverClass(code, call, resolved) ?? ''))) return [];
   if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];

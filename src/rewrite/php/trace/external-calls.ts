@@ -29,6 +29,8 @@ const NEVER_FAIL =
 /** Methods of any service that describe it, or convert a value. */
 const COMPUTES =
   /^(?:get(?:Class(?:Name|Metadata)?|Name|Alias|Locale|Options?|Parameter)|supports\w*|(?:en|de)code|(?:de)?normalize|(?:de|un)?serialize|slugify|hash|format\w*|createNew)$/;
+/** Methods of a value whose class is not known: an entity's recorded events, a date or an id. */
+const CONVERTS = /^(?:(?:release|pull|pop)\w*Events|modify|diff|\w*Id|uuid|name|__toString)$/;
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
 /** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
@@ -58,6 +60,18 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
     SENDS.test(name) ||
     (/(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name))
   );
+}
+
+/** Whether nothing tells what a call outside the project does: it runs a callable, or a method of an unknown class. */
+export function isUnknownCall(code: PhpCode, call: Located): boolean {
+  const name = nameOf(call.file, call.node);
+  if (call.node.type === 'function_call_expression') return /^(?:[$(]|call_user_func)/.test(name);
+  const resolved = code.resolved(call);
+  const type = receiverClass(code, call, resolved);
+  if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name);
+  const own = code.project.findClass(type);
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
+  return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
 }
 
 /** A project's class for the interface of a package's client may only be a test double, while production has the real one. */

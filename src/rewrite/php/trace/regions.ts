@@ -73,7 +73,7 @@ function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
 }
 
 /** A finding shows one way to its publish. The handler may call the same helper in other places too. */
-function publishAnchors(
+export function publishAnchors(
   code: PhpCode,
   handler: Located,
   { publish }: Finding,
@@ -97,7 +97,7 @@ function publishAnchors(
 }
 
 /** A scope goes around the handler's own transaction, so that its messages are sent right after the commit. */
-function withOwnTransactions(
+export function withOwnTransactions(
   handler: Located,
   anchors: readonly PhpNode[],
   survey: readonly Step[],

@@ -144,6 +144,16 @@ export function mayPrecede(first: Step, second: Step): boolean {
   return !isExclusive(own.node, other.node);
 }
 
+/** Returns what commits a step today: the outermost transaction of the code's own, or else the step itself. */
+export function unitOf(step: Step): Level {
+  return step.transactions[0] ?? step;
+}
+
+export function isSameUnit(first: Step, second: Step): boolean {
+  const [one, other] = [unitOf(first), unitOf(second)];
+  return one.node === other.node && one.frame === other.frame;
+}
+
 /** Whether one of these steps is a write that is committed today when another step runs. */
 export function followsCommit(
   steps: readonly Step[],

@@ -1,5 +1,6 @@
 /** Shares traces between the plans of one analysis, and bounds how much tracing a plan may rest on. */
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { Refusal } from '../../../editing/refusal.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { bodyOf, type Located } from '../source/nodes.js';
 import type { Region } from '../source/region.js';
@@ -24,6 +25,19 @@ export function traceRegion(code: PhpCode, region: Region): readonly Step[] {
 /** What the whole body of a function does, or that of a `catch` or `finally`. */
 export function surveyOf(code: PhpCode, fn: Located): readonly Step[] {
   return getOrMake(usedBy(code).surveys, fn.node, () => charge(code, fn, sharedSurvey(code, fn)));
+}
+
+/** Like `surveyOf`. If the function is too large, its statements from the one at `offset` on stand for it in this plan. */
+export function surveyFrom(code: PhpCode, fn: Located, offset: number): readonly Step[] {
+  try {
+    return surveyOf(code, fn);
+  } catch (error) {
+    const statements = bodyOf(fn.node).filter(({ end }) => end > offset);
+    if (!(error instanceof Refusal) || statements.length === bodyOf(fn.node).length) throw error;
+    const steps = charge(code, fn, trace(code, { file: fn.file, fn: fn.node, statements }));
+    usedBy(code).surveys.set(fn.node, steps);
+    return steps;
+  }
 }
 
 /** A shared trace costs as much as a new one, so that a verdict does not depend on what was planned before. */

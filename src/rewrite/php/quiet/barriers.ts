@@ -1,0 +1,124 @@
+/** Finds the steps before which a quiet scope has to commit, because others could notice its open transaction. */
+import { sourceOf } from '../../../frontends/php/syntax.js';
+import { findMiddlewareRelease } from '../rules/locks.js';
+import { isToOwnDatabase } from '../rules/own-database.js';
+import type { ScopePlan } from '../rules/plan-state.js';
+import { findBlindReads, findTiedInserts } from '../rules/shared-transaction.js';
+import { isSetting } from '../rules/tenants.js';
+import { needsOwnTransaction } from '../rules/transaction.js';
+import { nameOf } from '../source/nodes.js';
+import { isUnknownCall } from '../trace/external-calls.js';
+import { ownMiddleware } from '../trace/middleware.js';
+import { outsideEffectOf } from '../trace/outside-effects.js';
+import { isLockingRead } from '../trace/row-changes.js';
+import { isSameUnit, isWrite, loopsAround, mayPrecede, rootOf, type Step } from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import { runsWith } from './order.js';
+
+/** `publishes` are those that the scope stores. A step whose index is not whole stands for what a call does unseen. */
+export function findBarriers(plan: ScopePlan, publishes: readonly Step[]): readonly Step[] {
+  const shared = new Set([...findBlindReads(plan), ...findTiedInserts(plan)]);
+  return [
+    ...plan.steps.filter((step) => !publishes.includes(step) && (shared.has(step) || isBarrier(plan, step))),
+    ...findEmptyTransactions(plan.steps),
+    ...findHiddenReleases(plan),
+    ...findMiddlewareCalls(plan, publishes),
+  ].toSorted((a, b) => a.index - b.index);
+}
+
+/** Returns the steps that change rows. The end of a transaction does so only if it flushes a change. */
+export function findRowWrites(steps: readonly Step[]): readonly Step[] {
+  return steps.filter((step) => changesRows(step) && (!endsTransaction(step) || flushesChange(steps, step)));
+}
+
+function endsTransaction({ file, node }: Step): boolean {
+  return /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node));
+}
+
+function flushesChange(steps: readonly Step[], end: Step): boolean {
+  const last = steps.findLast(({ kind, index }) => index < end.index && (kind === 'change' || kind === 'flush'));
+  return nameOf(end.file, end.node) === 'wrapInTransaction' && last?.kind === 'change';
+}
+
+/** The run time commits before each transaction of the code's own, also before one that then writes nothing. */
+function findEmptyTransactions(steps: readonly Step[]): readonly Step[] {
+  const writes = findRowWrites(steps);
+  const ends = steps.filter(
+    (step) => step.transactions.length === 0 && (step.kind === 'begin' || (isWrite(step) && endsTransaction(step))),
+  );
+  return ends.flatMap((end) => {
+    const own = steps.filter((step) => isSameUnit(step, end));
+    const isWritten = own.some((step) => writes.includes(step) && runsWith(step, end));
+    return isWritten ? [] : { ...end, kind: 'connection' as const, index: (own[0] ?? end).index - 0.5 };
+  });
+}
+
+/** Whether a step changes rows, and is not only a setting or a change of the schema. */
+function changesRows(step: Step): boolean {
+  return isWrite(step) && !isSetting(step) && !(step.kind === 'statement' && needsOwnTransaction(step));
+}
+
+function isBarrier(plan: ScopePlan, step: Step): boolean {
+  switch (step.kind) {
+    case 'external':
+      return outsideEffectOf(plan.code, step) !== 'none';
+    case 'publish':
+    case 'mail':
+      return !isToOwnDatabase(plan, step);
+    case 'library':
+      return isUnknownCall(plan.code, step);
+    case 'connection':
+      return !/^(?:is|get)/.test(nameOf(step.file, step.node));
+    case 'statement':
+      return !changesRows(step);
+    case 'read':
+      return isLockingRead(step) || isSetting(step) || mayWait(step) || mayBeStale(plan, step);
+    default:
+      return /^(?:cache-read|lock|unlock|exit)$/.test(step.kind);
+  }
+}
+
+/** Such a loop may be waiting for what another process does with the write. */
+function mayWait(read: Step): boolean {
+  return loopsAround(read).some(({ node }) => node.type === 'while_statement' || node.type === 'do_statement');
+}
+
+/** On MySQL, the run time commits a transaction that has read before it reads again. */
+function mayBeStale({ code, steps }: ScopePlan, read: Step): boolean {
+  return (
+    code.isOnMysql &&
+    steps.some(
+      (each) =>
+        each.kind === 'read' && each.transactions.length > 0 && !isSameUnit(each, read) && mayPrecede(each, read),
+    )
+  );
+}
+
+/** A lock that a callee or a middleware takes around a write may be released when that call returns. */
+function findHiddenReleases(plan: ScopePlan): readonly Step[] {
+  const { steps } = plan;
+  const inMiddleware = findMiddlewareRelease(plan);
+  return steps.filter(isWrite).flatMap((write) => {
+    const below = steps.filter((step) => rootOf(step).node === rootOf(write).node);
+    const lock =
+      below.find(({ kind, frame, index }) => kind === 'lock' && frame.caller !== null && index < write.index) ??
+      (inMiddleware !== undefined && /->dispatch\(/.test(sourceOf(rootOf(write).file, rootOf(write).node))
+        ? write
+        : undefined);
+    const index = (below.at(-1) ?? write).index + 0.5;
+    return lock === undefined ? [] : { ...lock, kind: 'unlock' as const, index, transactions: [] };
+  });
+}
+
+/** The bus runs its middleware between the write and the store. */
+function findMiddlewareCalls(plan: ScopePlan, publishes: readonly Step[]): readonly Step[] {
+  const { code } = plan;
+  const leavesProcess = ownMiddleware(code)
+    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .flatMap((handle) => surveyOf(code, handle))
+    .some((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
+  const isDispatch = (step: Step): boolean => nameOf(step.file, step.node) === 'dispatch';
+  return leavesProcess
+    ? publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }))
+    : [];
+}

@@ -1,0 +1,130 @@
+/** Decides where one quiet scope commits: before its barriers, and at which of its publishes. */
+import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
+import { alwaysFollows } from '../rules/flushes.js';
+import { isToOwnDatabase } from '../rules/own-database.js';
+import type { ScopePlan } from '../rules/plan-state.js';
+import { useOf } from '../rules/sends.js';
+import type { Captures } from '../source/closure.js';
+import { ancestorsOf, contains, findAll } from '../source/nodes.js';
+import type { Region } from '../source/region.js';
+import { assignedProperty } from '../trace/entity-changes.js';
+import {
+  isInside,
+  isWrite,
+  levelsOf,
+  loopsAround,
+  mayPrecede,
+  rootOf,
+  triesAround,
+  type Level,
+  type Step,
+} from '../trace/steps.js';
+import { leadsTo } from './order.js';
+import { isHeldAt, statementOf, type Span } from './spans.js';
+
+export interface Commits {
+  readonly region: Region;
+  readonly spans: readonly Span[];
+  /** Whether the messages are stored together, and sent when the scope ends. */
+  readonly isTogether: boolean;
+  /** The statements before which `commitSoFar()` goes. */
+  readonly statements: readonly PhpNode[];
+  /** A barrier before which no commit can go, so that the scope holds no write at all. */
+  readonly obstacle: Step | undefined;
+}
+
+export function isIn(region: Region, step: Level): boolean {
+  return contains(region, rootOf(step).node);
+}
+
+/** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
+export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
+  return (
+    position !== 'ahead' &&
+    position !== 'inside' &&
+    publish.transactions.length === 0 &&
+    !isToOwnDatabase(plan, publish)
+  );
+}
+
+/** Whether a publish runs again in a loop that has none of its writes. */
+export function repeats({ publish, earlier }: Span): boolean {
+  return earlier.length > 0 && loopsAround(publish).some((loop) => !earlier.some((write) => isInside(write, loop)));
+}
+
+/** `plan` has the steps of the whole handler. */
+export function planCommits(
+  plan: ScopePlan,
+  region: Region,
+  all: { readonly spans: readonly Span[]; readonly barriers: readonly Step[]; readonly captures: Captures },
+): Commits {
+  const spans = all.spans.filter(({ publish }) => isIn(region, publish));
+  const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
+  const writes = plan.steps.filter((step) => isWrite(step) && isIn(region, step));
+  const senders = spans.filter((span) => sendsInPlace(plan, span));
+  const isTogether =
+    senders.some((span) => repeats(span) || spans.some((next) => leadsTo(span.publish, next.publish))) &&
+    senders.every(({ publish }) =>
+      canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),
+    );
+  // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
+  const isCommitted = (write: Step, barrier: Step): boolean =>
+    senders.some(
+      ({ publish }) =>
+        publish.frame.caller === null &&
+        alwaysFollows(publish, write) &&
+        publish.index < barrier.index &&
+        !triesAround(publish).some((each) => isIn(region, each)),
+    );
+  const needed = barriers.flatMap((barrier) => {
+    const held = writes.filter((write) => isHeldAt(write, barrier) && isBefore(region, write, barrier));
+    const open = held.filter((write) => !isCommitted(write, barrier));
+    const statement = statementOf(barrier, region.fn);
+    const fits = statement !== undefined && !open.some((write) => contains(statement, rootOf(write).node));
+    return open.length === 0 ? [] : { barrier, statement: fits ? statement : undefined };
+  });
+  const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
+  const statements = obstacle === undefined ? [...new Set(needed.flatMap(({ statement }) => statement ?? []))] : [];
+  const isCovered = (statement: PhpNode): boolean =>
+    statements.some(
+      (other) =>
+        other.parent === statement.parent &&
+        other.start < statement.start &&
+        !writes.some((write) => contains({ start: other.start, end: statement.start }, rootOf(write).node)),
+    );
+  return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), obstacle };
+}
+
+/** A loop around the scope does not count, since each round has a scope of its own. */
+function isBefore(region: Region, first: Step, second: Step): boolean {
+  return (
+    (first.index < second.index && mayPrecede(first, second)) ||
+    loopsAround(first).some((loop) => isIn(region, loop) && isInside(second, loop))
+  );
+}
+
+/** Whether nobody can tell if a message is sent, and its error is thrown, only when the scope ends. */
+function canWait(
+  { steps }: ScopePlan,
+  { region, captures }: { readonly region: Region; readonly captures: Captures },
+  publish: Step,
+  effects: readonly Step[],
+): boolean {
+  const root = rootOf(publish).node;
+  const isCaught = triesAround(publish).some(
+    (each) => isIn(region, each) && childrenOfType(each.node, 'catch_clause').length > 0,
+  );
+  const isRead =
+    levelsOf(publish)
+      .map(useOf)
+      .findLast((use) => use !== 'returned') !== 'discarded';
+  const changesState =
+    steps.some((step) => step.kind === 'change' && isIn(region, step) && leadsTo(publish, step)) ||
+    findAll(region.statements, (node) => node.start > root.start && assignedProperty(node) !== undefined).length > 0;
+  const showsVariables =
+    captures.uses.some((name) => name.startsWith('&')) &&
+    ancestorsOf(region.statements[0] ?? region.fn).some(({ type }) => type === 'try_statement');
+  return (
+    !isCaught && !isRead && !changesState && !showsVariables && !effects.some((step) => isBefore(region, publish, step))
+  );
+}

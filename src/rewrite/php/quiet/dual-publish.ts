@@ -1,0 +1,246 @@
+import type { Edit } from '../../../core/edit.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { gapQuestion } from '../../engine/questions/protection.js';
+import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
+import { checkConnection } from '../rules/connection.js';
+import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
+import { checkFlushAfterScope } from '../rules/late-flushes.js';
+import { isToOwnDatabase, needsOnlyTransaction, QUIET_OWN_DATABASE } from '../rules/own-database.js';
+import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
+import { findSendReaction } from '../rules/reactions.js';
+import { requireQuietScope } from '../rules/run-time.js';
+import { checkClosures, checkLaterChange, checkResult } from '../rules/sends.js';
+import { checkGeneratedCode } from '../rules/service.js';
+import { rewriteClientCalls } from '../scoped/client-edits.js';
+import { DEPLOY_FIRST, insertCommits, renderSnippet } from '../scoped/dual-publish.js';
+import { WAITS } from '../scoped/flush-listener.js';
+import { Injector } from '../scoped/injection.js';
+import { findStoredCalls, rewritePortCall, type StoredCalls } from '../scoped/ports.js';
+import {
+  blocked,
+  checkMessages,
+  isBlocked,
+  readFunction,
+  toResult,
+  withProtection,
+  withoutPortSteps,
+  type ScopeMethod,
+} from '../scoped/scope.js';
+import { checkMovable, planCaptures, wrapRegion, type Wrapper } from '../source/closure.js';
+import { Imports } from '../source/imports.js';
+import { bodyOf, contains, describe, type Located } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
+import { referenceTakers } from '../source/references.js';
+import { toRegion } from '../source/region.js';
+import { anchorOf, hasOuterTransaction, isInInbox } from '../trace/regions.js';
+import { rootOf, viaText } from '../trace/steps.js';
+import { surveyFrom } from '../trace/traces.js';
+import { findBarriers } from './barriers.js';
+import { isIn, planCommits, sendsInPlace, type Commits } from './commits.js';
+import { findProtection, type Protected } from './protection.js';
+import { findQuietRegions, findSpans, withClearPositions, type Span } from './spans.js';
+
+/** Puts quiet scopes around the last writes and the publishes of a handler. */
+export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+  const { code, verdict } = plan;
+  const handler = readFunction(plan, findings[0].handler.span);
+  const whole = handler && toHandlerPlan(plan, handler, findings);
+  if (handler === null || whole === null) return refuseAsScattered(plan, findings);
+  const calls = findStoredCalls(whole);
+  const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
+  const found = findSpans(survey, handler);
+  const publishes = found.map(({ publish }) => publish);
+  const barriers = findBarriers(survey, publishes);
+  const regions = findQuietRegions(survey, handler, { spans: found, barriers });
+  if (regions === null) return refuseAsScattered(plan, findings);
+  const spans = withClearPositions(survey, found, regions);
+  checkFlushingCallers(plan, handler);
+  if (!survey.isJoined) checkFlushAfterScope(plan, handler);
+
+  const injector = new Injector(plan, handler);
+  const imports = new Imports(handler.file, handler.node.start);
+  const scopes = regions.map((region) => {
+    const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
+    const commits = planCommits(survey, region, { spans, barriers, captures });
+    const scope = checkQuietScope(survey, handler, commits, calls);
+    const points = commits.statements.map((statement) => ({ statement, side: 'before' as const }));
+    const edits = [
+      ...wrapRegion(region, captures, [renderWrapper(scope, method, injector.use('Outbox'), imports)]),
+      ...insertCommits(region, points, injector),
+      ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
+    ];
+    return { ...scope, commits, edits };
+  });
+  const home = { name: classAround(handler)?.name, injector, imports };
+  const edits: readonly Edit[] = [
+    ...injector.edits(imports),
+    ...scopes.flatMap((scope) => scope.edits),
+    ...rewriteClientCalls(plan, calls.clientCalls, home),
+  ];
+  const commits = scopes.map((scope) => scope.commits);
+  const reached = withUntracedWrites(survey, handler, spans, findProtection(survey, commits, barriers));
+  const { protection, places } = reached;
+  if (protection === 'gap' && method === 'dualPublish') askAboutGap(survey, commits, reached);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
+  if (verdict.reasons.length === 0) requireQuietScope(plan);
+  const result = isBlocked(plan)
+    ? blocked(plan, renderSnippet(findings))
+    : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(survey, spans));
+  return withProtection(result, protection, places[0] && describe(places[0]));
+}
+
+function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult {
+  if (plan.verdict.reasons.length === 0)
+    plan.verdict.refuse(
+      'publish-not-found',
+      `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
+    );
+  return blocked(plan, renderSnippet(findings));
+}
+
+function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
+  const { code } = plan;
+  const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
+  const anchors = findings.flatMap(({ publish }) => anchorOf(code, handler, publish) ?? []);
+  if (region === null || anchors.length < findings.length) return null;
+  const first = Math.min(...anchors.map(({ start }) => start));
+  const writes = findings.flatMap((each) =>
+    each.writes.flatMap((write) => anchorOf(code, handler, write)?.start ?? []),
+  );
+  const earlier = writes.filter((start) => start < first);
+  const steps = surveyFrom(code, handler, earlier.length === 0 ? first : Math.max(...earlier));
+  const isJoined =
+    anchors.every((anchor) => isInInbox({ ...region, statements: [anchor] })) ||
+    hasOuterTransaction(handler, findings, steps);
+  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
+}
+
+/** Of a handler that is too large, only the end has been traced. */
+function withUntracedWrites(plan: ScopePlan, handler: Located, spans: readonly Span[], found: Protected): Protected {
+  const [first] = plan.steps;
+  const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
+  const isCut = plan.findings.some(({ writes }) =>
+    writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
+  );
+  return isCut && found.protection === 'all-writes' && !plan.isJoined
+    ? { protection: 'last-write', places: spans.flatMap(({ earlier }) => earlier) }
+    : found;
+}
+
+interface QuietScope extends StoredCalls {
+  readonly messages: readonly string[];
+  readonly isTogether: boolean;
+  readonly afterFlush: readonly string[];
+  readonly isInTransaction: boolean;
+  readonly withdraws: boolean;
+  readonly holds: boolean;
+}
+
+/** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
+function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, calls: StoredCalls): QuietScope {
+  const { code, verdict } = survey;
+  const { region, spans } = commits;
+  const findings = survey.findings.filter(
+    (each) =>
+      spans.some((span) => span.findings.includes(each)) ||
+      contains(region, anchorOf(code, handler, each.publish) ?? handler.node),
+  );
+  const plan = { ...survey, region, findings, steps: survey.steps.filter((step) => isIn(region, step)) };
+  const own = {
+    portCalls: calls.portCalls.filter((call) => isIn(region, call)),
+    clientCalls: calls.clientCalls.filter((call) => isIn(region, call)),
+  };
+  const messages = checkMessages(plan, own);
+  checkDeferredHandlers(plan);
+  checkMovable(region, verdict);
+  checkConnection(plan);
+  for (const span of spans) {
+    checkClosures(plan, span.publish);
+    checkLaterChange(plan, span.publish);
+    if (span.position === 'ahead' || span.position === 'inside') checkResult(plan, span.publish);
+  }
+  const senders = spans.filter((span) => sendsInPlace(plan, span));
+  const [reaction] = senders.flatMap(({ publish }) => findSendReaction(code, publish) ?? []);
+  if (reaction !== undefined)
+    verdict.notes.add(
+      `${describe(reaction)} may undo or repeat the work when a send fails. The scope then withdraws the message's row, so the relay does not deliver it.`,
+    );
+  const afterFlush = spans
+    .filter(({ position }) => position === 'ahead')
+    .flatMap((span) => span.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
+  return {
+    ...own,
+    messages,
+    isTogether: commits.isTogether,
+    afterFlush: [...new Set(afterFlush)],
+    isInTransaction:
+      plan.isJoined ||
+      findOuterTransactions({ ...plan, steps: survey.steps }).length > 0 ||
+      spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
+    withdraws: reaction !== undefined,
+    holds: commits.obstacle === undefined,
+  };
+}
+
+function renderWrapper(scope: QuietScope, method: ScopeMethod, outbox: string, imports: Imports): Wrapper {
+  const listOf = (names: readonly string[]): string =>
+    `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
+  const options = [
+    ...(scope.isTogether ? ['together: true'] : []),
+    ...(scope.afterFlush.length > 0 ? [`afterFlush: ${listOf(scope.afterFlush)}`] : []),
+    ...(scope.isInTransaction ? ['inTransaction: true'] : []),
+    ...(scope.withdraws ? ['withdraw: true'] : []),
+    ...(scope.holds ? [] : ['hold: false']),
+  ];
+  const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
+  return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
+}
+
+const ONLY_CLOSE_HELPS = {
+  value: 'close',
+  reason: "A message for 'doctrine://' is safe only in the transaction of its write.",
+};
+
+function askAboutGap(plan: ScopePlan, scopes: readonly Commits[], { places }: Protected): void {
+  const calls = new Set(places.map((step) => `${describe(step)}${viaText(step).replace(/,$/, '')}`));
+  const question = gapQuestion(idOf(plan, 'gap'), [...calls]);
+  const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
+  const [flush] = between?.later ?? [];
+  const text =
+    between === undefined || flush === undefined
+      ? question.text
+      : `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
+  // A message for `doctrine://` gains nothing from a scope that has none of its writes.
+  const isInVain = scopes.some(({ region, spans }) =>
+    spans.some(
+      ({ publish, earlier, position }) =>
+        isToOwnDatabase(plan, publish) && position === 'behind' && !earlier.some((write) => isIn(region, write)),
+    ),
+  );
+  plan.verdict.decide({ ...question, text, ...(isInVain ? { recommended: ONLY_CLOSE_HELPS } : {}) });
+  if (isInVain && plan.verdict.answerTo(question.id) === 'as-is')
+    plan.verdict.refuse(
+      'own-outbox',
+      `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
+    );
+}
+
+function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly string[] {
+  const { findings } = plan;
+  if (findings.every(needsOnlyTransaction)) return [QUIET_OWN_DATABASE];
+  const outer = findOuterTransactions(plan);
+  // The end of a dispatch follows the commit of its middleware at once.
+  const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
+  const phantom = spans.find(({ position }) => position === 'ahead' || position === 'inside');
+  return [
+    ...(phantom === undefined && outer.length === 0
+      ? []
+      : [
+          'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and the relay sends it.',
+        ]),
+    ...(outer.some(({ style }) => isHook || style !== 'ambient') ? [WAITS] : []),
+    ...(findings.some(needsOnlyTransaction) ? [QUIET_OWN_DATABASE] : []),
+    DEPLOY_FIRST,
+  ];
+}

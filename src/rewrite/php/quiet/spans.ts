@@ -1,0 +1,186 @@
+/** Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. */
+import type { Finding } from '../../../core/finding.js';
+import type { PhpNode } from '../../../frontends/php/syntax.js';
+import { alwaysFollows } from '../rules/flushes.js';
+import type { ScopePlan } from '../rules/plan-state.js';
+import { isBlock } from '../source/flow.js';
+import { ancestorsOf, contains, enclosingFunction, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
+import { findRegion, mergeRegions, type Region } from '../source/region.js';
+import { anchorOf, publishAnchors, withOwnTransactions } from '../trace/regions.js';
+import { catchAround, finallyAround, isSameUnit, mayPrecede, rootOf, type Step } from '../trace/steps.js';
+import { findRowWrites } from './barriers.js';
+import { alwaysPrecedes, leadsTo } from './order.js';
+
+/**
+ * `behind`: the publish follows its writes. `ahead`: it precedes them, and waits for them. `between`: it may be about a write
+ * on either side, so it stays in its place. `inside`: a transaction is open, whose commit it waits for.
+ */
+export type Position = 'behind' | 'ahead' | 'between' | 'inside';
+
+export interface Span {
+  readonly publish: Step;
+  readonly findings: readonly Finding[];
+  readonly position: Position;
+  /** The writes before it that no other publish has announced. */
+  readonly earlier: readonly Step[];
+  /** The writes after it that it may be about. */
+  readonly later: readonly Step[];
+}
+
+/** `plan` has the steps of the whole handler. */
+export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
+  const { code, steps } = plan;
+  const anchors = new Map(plan.findings.map((each) => [each, publishAnchors(code, handler, each, steps)]));
+  const findingsAt = (step: Step): readonly Finding[] =>
+    plan.findings.filter((each) => anchors.get(each)?.includes(rootOf(step).node));
+  const found = steps.filter((step) => step.kind === 'publish' && findingsAt(step).length > 0);
+  const writes = findRowWrites(steps);
+  const spans: Span[] = [];
+  for (const publish of found) {
+    const before = writes.filter((write) => leadsTo(write, publish));
+    const announces = (other: Span, write: Step): boolean =>
+      (other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write)) &&
+      before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
+    const span = {
+      publish,
+      findings: findingsAt(publish),
+      earlier: before.filter((write) => !spans.some((other) => announces(other, write))),
+      later: findLaterWrites(writes, publish),
+    };
+    spans.push({ ...span, position: positionOf(plan, span) });
+  }
+  return spans;
+}
+
+/** Returns the writes after a publish, up to the first flush that always runs. */
+function findLaterWrites(writes: readonly Step[], publish: Step): readonly Step[] {
+  const all = writes.filter((write) => leadsTo(publish, write));
+  const last = all.findIndex((write) => write.kind === 'flush' && alwaysFollows(write, publish));
+  return last === -1 ? all : all.slice(0, last + 1);
+}
+
+/** The run time tells by its class whether a message waits, so none does if another of its scope and class may not. */
+export function withClearPositions(
+  plan: ScopePlan,
+  spans: readonly Span[],
+  regions: readonly Region[],
+): readonly Span[] {
+  const regionOf = ({ publish }: Span): Region | undefined =>
+    regions.find((region) => contains(region, rootOf(publish).node));
+  const isAmbiguous = (span: Span): boolean =>
+    spans.some(
+      (other) =>
+        /^(?:behind|between)$/.test(other.position) &&
+        regionOf(other) === regionOf(span) &&
+        mayShareClass(plan, span, other),
+    );
+  return spans.map((span) =>
+    span.position === 'ahead' && isAmbiguous(span) ? { ...span, position: 'between' } : span,
+  );
+}
+
+function mayShareClass({ code }: ScopePlan, one: Span, other: Span): boolean {
+  const classesOf = ({ findings }: Span): readonly string[] =>
+    findings.flatMap(({ publish }) => publish.messageClasses ?? '');
+  const isKindOf = (a: string, b: string): boolean => a === '' || code.project.lineage(a).includes(b);
+  return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
+}
+
+function positionOf({ steps, isJoined }: ScopePlan, span: Omit<Span, 'position'>): Position {
+  const { publish, findings, earlier, later } = span;
+  const isInside = publish.transactions.length > 0;
+  if (isJoined || (isInside && later.some((write) => isSameUnit(write, publish)))) return 'inside';
+  const usual = isInside ? 'inside' : 'behind';
+  if (later.length === 0) return usual;
+  const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
+  if (earlier.length === 0 && !followsWrite) return 'ahead';
+  const lastFlush = earlier.findLast(({ kind }) => kind === 'flush')?.index ?? -1;
+  const isPersisted = steps.some(
+    (step) =>
+      step.kind === 'change' &&
+      step.index > lastFlush &&
+      leadsTo(step, publish) &&
+      (step.frame.caller === null || !isPartOf(step, publish)),
+  );
+  return isPersisted && later.some(({ kind }) => kind === 'flush') ? 'between' : usual;
+}
+
+/** An entity that hands out its recorded events changes only in memory. */
+function isPartOf(change: Step, publish: Step): boolean {
+  const [root, call] = [rootOf(change).node, rootOf(publish).node];
+  return contains(call, root) || (root.parent?.type === 'foreach_statement' && contains(root.parent, call));
+}
+
+/** Returns the statement of a function before which a commit would precede a step. */
+export function statementOf(step: Step, fn: PhpNode | undefined): PhpNode | undefined {
+  return ancestorsOf(rootOf(step).node).find(
+    (node) => node.parent !== null && isBlock(node.parent) && enclosingFunction(node) === fn,
+  );
+}
+
+/** Whether a write would still be uncommitted at a barrier, unless the scope commits in between. */
+export function isHeldAt(write: Step, barrier: Step): boolean {
+  return barrier.transactions.length === 0 && mayPrecede(write, barrier);
+}
+
+/** Returns one region for each group of spans that overlap; null if there is none for some. */
+export function findQuietRegions(
+  plan: ScopePlan,
+  handler: Located,
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
+): readonly Region[] | null {
+  const { code, steps, findings } = plan;
+  const regionAround = (publish: PhpNode, writes: readonly PhpNode[]): Region | null =>
+    findRegion(handler.file, withOwnTransactions(handler, [publish, ...writes], steps), publish);
+  // The trace has no step for a publish that it cannot follow to.
+  const unseen = findings
+    .filter((finding) => !spans.some((span) => span.findings.includes(finding)))
+    .map(({ publish, writes }) => {
+      const anchor = anchorOf(code, handler, publish);
+      const others = plan.isJoined ? [] : writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
+      return anchor === undefined ? null : regionAround(anchor, others);
+    });
+  const regions = [
+    ...unseen,
+    ...spans.map((span) => {
+      const writes = plan.isJoined ? [] : findHeldWrites(plan, handler, span, barriers);
+      const root = rootOf(span.publish).node;
+      return regionAround(root, [...writes.map((write) => rootOf(write).node), ...findIdReads(plan, handler, span)]);
+    }),
+  ];
+  return regions.every((region) => region !== null) ? mergeRegions(regions) : null;
+}
+
+/** On MySQL, the insert of the message resets `lastInsertId()`, which only the scope remembers. */
+function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish, later }: Span): readonly PhpNode[] {
+  const [from, to] = [rootOf(publish).node.end, later[0] === undefined ? fn.end : rootOf(later[0]).node.start];
+  const isRead = (node: PhpNode): boolean => isCall(node) && nameOf(file, node) === 'lastInsertId';
+  return code.isOnMysql ? findAll([fn], (node) => node.start >= from && node.end <= to && isRead(node)) : [];
+}
+
+/** A scope begins after a barrier, unless that runs only now and then and a commit can go before it. */
+function findHeldWrites({ code }: ScopePlan, handler: Located, span: Span, barriers: readonly Step[]): readonly Step[] {
+  const { publish, findings, position, earlier, later } = span;
+  const anchors = findings.flatMap(({ writes }) => writes.map((write) => anchorOf(code, handler, write)));
+  const isPaired = (write: Step): boolean => anchors.includes(rootOf(write).node);
+  if (position === 'ahead')
+    return later.filter(
+      (write) => write === later[0] || (isPaired(write) && (catchAround(write) ?? finallyAround(write)) === undefined),
+    );
+  const fn = enclosingFunction(rootOf(publish).node);
+  const isCutOff = (write: Step): boolean =>
+    barriers.some(
+      (barrier) =>
+        isHeldAt(write, barrier) &&
+        leadsTo(write, barrier) &&
+        leadsTo(barrier, publish) &&
+        (barrier.kind === 'lock' ||
+          alwaysPrecedes(barrier, publish) ||
+          contains(statementOf(barrier, fn) ?? handler.node, rootOf(write).node)),
+    );
+  const isCommittedFirst = (write: Step): boolean =>
+    position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
+  return earlier.filter(
+    (write) => (write === earlier.at(-1) || isPaired(write)) && !isCutOff(write) && !isCommittedFirst(write),
+  );
+}

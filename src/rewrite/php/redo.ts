@@ -1,0 +1,62 @@
+/** Finds the PHP rewrites of earlier releases that may differ from the code that they replaced. */
+import type { Place } from '../../core/place.js';
+import { lineOf, sourceOf } from '../../frontends/php/syntax.js';
+import { resolveServices } from '../../workspace/services.js';
+import { contextFor, type RewriteInput } from '../engine/context.js';
+import { Refusal } from '../../editing/refusal.js';
+import { questionId } from '../engine/verdict.js';
+import { methodAround } from './rules/callers.js';
+import { findReaction } from './rules/reactions.js';
+import { describe, nameOf, type Located } from './source/nodes.js';
+import { classAround, isTestFile } from './source/project.js';
+import { isQuietScope } from './trace/actions.js';
+import { PhpCode } from './trace/code.js';
+import { findOutboxCalls } from './trace/regions.js';
+import { shortName } from '../../ir/php.js';
+
+export interface RewriteToRedo extends Place {
+  readonly reason: string;
+}
+
+/** Returns each scope that rolls back under code which reacts to its error, and each call that was moved without an answer. */
+export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRedo[] {
+  return resolveServices(input.workspace, input.config)
+    .filter(({ orm }) => orm === 'doctrine')
+    .flatMap(({ outbox }) => {
+      const code = new PhpCode(contextFor(input, `${outbox}/OutboxInterface.php`, {}));
+      return code.project
+        .sourcesMentioning('utbox')
+        .filter(({ path }) => !code.isGenerated(path) && !isTestFile(path))
+        .flatMap((file) =>
+          findOutboxCalls({ file, node: file.root }, /^(?:dualPublish|storeOnly|transactional|afterCommit)$/)
+            .filter((node) => /^\$this\s*->\s*\w*outbox\d*\s*->/i.test(sourceOf(file, node)))
+            .flatMap((node) => {
+              const reason = findReason(code, { file, node });
+              return reason === null ? [] : { file: file.path, line: lineOf(file, node.start), reason };
+            }),
+        );
+    });
+}
+
+function findReason(code: PhpCode, call: Located): string | null {
+  if (nameOf(call.file, call.node) === 'afterCommit')
+    return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes.';
+  if (isQuietScope(call)) return null;
+  try {
+    const reaction = findReaction(code, call);
+    return reaction === undefined
+      ? null
+      : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time.`;
+  } catch (error) {
+    if (error instanceof Refusal)
+      return 'The scope rolls its writes back after an error, and too much code reacts to that error to check it.';
+    throw error;
+  }
+}
+
+function isAnswered({ context }: PhpCode, call: Located): boolean {
+  const method = methodAround(call);
+  const name = `${shortName(classAround(call)?.name ?? '')}.${method === undefined ? '' : nameOf(call.file, method.node)}`;
+  const prefix = `${questionId('external', call.file.path, name)}:`;
+  return Object.entries(context.answers).some(([id, value]) => id.startsWith(prefix) && value === 'after');
+}

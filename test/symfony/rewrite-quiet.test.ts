@@ -1,0 +1,148 @@
+import { describe, expect, it } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
+import { findPhpRewritesToRedo } from '../../src/rewrite/php/redo.js';
+import { contextFor } from '../../src/rewrite/engine/context.js';
+import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { accountFiles, onMariadb } from './accounts.js';
+import type { Shop } from './rewrites.js';
+import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
+
+const INSERT = "$this->db->insert('log', []);";
+const PERSIST = '$this->em->persist(new Order());';
+const OTHER = '$this->bus->dispatch(new OrderPlaced(1));';
+const GAP = 'gap:src/Service/Subject.php:Subject.run';
+const members = String.raw`
+    private \Symfony\Component\Lock\LockFactory $locks;
+    private \Symfony\Component\Mailer\MailerInterface $post;
+    private \Psr\Log\LoggerInterface $logger;
+    function both() { ${FLUSH} ${HTTP} }`;
+const subject = (body: string, files: Rule['files'] = {}): Shop =>
+  open({ name: '', outcome: '', members, body, files }, 'dual-publish');
+const caller = (body: string): Rule['files'] => ({
+  'src/Service/Caller.php': php(
+    `class Caller { function __construct(private Subject $subject, private Connection $db) {} function call(Order $order) { ${body} } }`,
+  ),
+});
+const RUN = '$this->subject->run($order, []);';
+
+function inputOf(shop: Shop): Parameters<typeof contextFor>[0] {
+  const workspace = memoryWorkspace(Object.fromEntries(shop.files()));
+  return { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
+}
+
+/** The handler's calls in their order, with each scope in brackets after its options. */
+function outline(shop: Shop): string {
+  const [, body = ''] = /function run\(.*\n\s*\{([^]*?)\n {4}\}\n/.exec(shop.read('Subject')) ?? [];
+  const parts = /quiet\(([^)]*)\)|\}(?:,\s*)?\);|->(flush|insert|dispatch|request|commitSoFar|both|release)\(/g;
+  return [...body.matchAll(parts)]
+    .map(([, options, call]) => call ?? (options === undefined ? ']' : `${options.replace(/: true|::class|\s/g, '')}[`))
+    .join(' ');
+}
+
+describe('the default rewrite', () => {
+  // prettier-ignore
+  it.each<readonly [string, string, string, string, Rule['files']?]>([
+    ['a logger and a read', `${FLUSH} $this->logger->info('a'); $this->em->find(Order::class, 1); ${SEND}`, 'all-writes', '[ flush dispatch ]'],
+    ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'all-writes', '[ insert insert dispatch ]'],
+    ['two statements on MySQL', `${INSERT} ${INSERT} ${SEND}`, 'last-write', '[ insert insert dispatch ]', onMariadb],
+    ['a later read of the insert id on MySQL', `${INSERT} ${SEND} $this->http->request('GET', $this->db->lastInsertId());`, 'all-writes', '[ insert dispatch request ]', onMariadb],
+    ['two flushes', `${FLUSH} ${FLUSH} ${SEND}`, 'last-write', '[ flush flush dispatch ]'],
+    ['a loop of writes', `foreach ($rows as $row) { ${INSERT} } ${SEND}`, 'last-write', '[ insert dispatch ]'],
+    ['a call between two writes', `${FLUSH} ${HTTP} ${FLUSH} ${SEND}`, 'last-write', 'flush request [ flush dispatch ]'],
+    ['a call on the way out', `${FLUSH} if ($rows) { ${HTTP} return; } ${SEND}`, 'all-writes', '[ flush commitSoFar request dispatch ]'],
+    ['a call before the publish', `${FLUSH} ${HTTP} ${SEND}`, 'gap', 'flush request [ dispatch ]'],
+    ['a call now and then', `${FLUSH} if ($rows) { ${HTTP} } ${SEND}`, 'gap', '[ flush commitSoFar request dispatch ]'],
+    ['a callable', `${FLUSH} $rows[0](); ${SEND}`, 'gap', 'flush [ dispatch ]'],
+    ['a released lock', `$held = $this->locks->createLock('a'); $held->acquire(); ${FLUSH} $held->release(); ${SEND}`, 'gap', 'flush release [ dispatch ]'],
+    ['a count of the written table', `${INSERT} $this->db->fetchOne('SELECT COUNT(*) FROM log'); ${SEND}`, 'gap', 'insert [ dispatch ]'],
+    ['rows that are ordered by their time', `${"$this->db->insert('history', []); ".repeat(2)} ${SEND}`, 'last-write', 'insert [ insert dispatch ]', accountFiles],
+    ['a helper that writes and calls, in the scope', `${INSERT} if ($rows) { $this->both(); return; } ${SEND}`, 'gap', 'hold:false[ insert both dispatch ]'],
+    ['two publishes', `${FLUSH} ${SEND} ${OTHER}`, 'all-writes', 'together[ flush dispatch dispatch ]'],
+    ['a caught publish before another', `${FLUSH} try { ${SEND} } catch (\\Exception) {} ${OTHER}`, 'gap', '[ flush dispatch dispatch ]'],
+    ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
+    ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
+    ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
+    ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
+    ['a caller that undoes the work', `${FLUSH} ${SEND}`, 'all-writes', 'withdraw[ flush dispatch ]', caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`)],
+    ["a caller's transaction", `${FLUSH} ${HTTP} ${SEND}`, 'all-writes', 'flush request inTransaction[ dispatch ]', caller(`$this->db->transactional(function () use ($order) { ${RUN} });`)],
+  ])('of a handler with %s', async (_, body, protection, expected, files) => {
+    const shop = subject(body, files);
+    const input = inputOf(shop);
+    const finding = input.analysis.result.findings.find(({ handler }) => handler.name === 'Subject.run');
+    const findings = finding && findingsOfHandler(input.analysis, finding);
+    const planned = findings && planRewrite(findings, 'dual-publish', contextFor(input, finding.handler.file, {}));
+    const asks = protection === 'gap' ? { kind: 'blocked', reasons: [], questions: [{ id: GAP }] } : { kind: 'edits' };
+    expect(planned?.result).toMatchObject({ ...asks, protection });
+
+    const { reasons, followUps } = await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
+
+    expect(reasons).toEqual([]);
+    expect(followUps[0]).toContain(`Protection: ${protection}.`);
+    expect(outline(shop)).toBe(expected);
+  });
+
+  it.each([
+    ['gap', `${FLUSH} ${HTTP} ${SEND}`],
+    ['last-write', `${FLUSH} ${HTTP} ${FLUSH} ${SEND} ${INSERT}`],
+  ])('with the protection %s goes to outbox-only and back', async (_, body) => {
+    const shop = subject(body);
+    const original = shop.files();
+    await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
+
+    expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toContain('->quiet()->storeOnly(');
+    shop.undo('Subject.run', 'outbox-only');
+    shop.undo('Subject.run', 'dual-publish');
+    expect(shop.files()).toEqual(original);
+  });
+
+  it('needs a run time that has the quiet scope', async () => {
+    const shop = subject(`${FLUSH} ${SEND}`);
+    const file = 'src/Outbox/Runtime/Outbox.php';
+    const before = shop.files().get(file) ?? '';
+    shop.write([{ file, before, after: before.replace('function quiet(', 'function other(') }]);
+
+    expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toMatchObject([
+      { code: 'no-outbox', message: expect.stringContaining("Run 'outboxify update --write'") },
+    ]);
+  });
+
+  it('is one transaction before DBAL 3.3, which has no middleware', async () => {
+    const manifest = JSON.parse(base['composer.json'] ?? '') as { require: object };
+    const require = { ...manifest.require, 'doctrine/dbal': '^2.13' };
+    const shop = subject(`${FLUSH} ${SEND}`, { 'composer.json': JSON.stringify({ ...manifest, require }) });
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('');
+    expect(shop.read('Subject')).toContain('$this->outbox->dualPublish(');
+  });
+});
+
+describe('the rewrites to redo', () => {
+  const guarded = (reaction: string): string =>
+    `try { ${INSERT} ${SEND} } catch (\\Exception $e) { ${reaction} throw $e; }`;
+
+  it.each([
+    ['a scope under a catch that writes', guarded(INSERT), closing(), ['may undo them a second time']],
+    ['a scope under a catch that logs', guarded("$this->logger->error('a');"), closing(), []],
+    ['a quiet scope under a catch that writes', guarded(INSERT), {}, []],
+    [
+      'a call that was moved without a stored answer',
+      `${FLUSH} $this->post->send($order); ${SEND}`,
+      { answers: { 'external:src/Service/Subject.php:Subject.run:post.send': 'after' } },
+      ['moved behind the commit'],
+    ],
+  ])('with %s', async (_, body, wishes, reasons) => {
+    const shop = subject(body);
+    expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
+
+    expect(findPhpRewritesToRedo(inputOf(shop))).toEqual(
+      reasons.map((reason) => ({
+        file: 'src/Service/Subject.php',
+        line: expect.any(Number),
+        reason: expect.stringContaining(reason),
+      })),
+    );
+  });
+});
