@@ -63,6 +63,7 @@ console.log(
       mean: (counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1)).toFixed(2),
       p90: counts[Math.ceil(counts.length * 0.9) - 1] ?? 0,
     },
+    protection: Object.fromEntries(['all-writes', 'last-write', 'gap'].map((name) => [name, shareOfPatches(name)])),
     repositoriesByRefusal: Object.fromEntries(Object.entries(refusals).sort(([, a], [, b]) => b - a)),
   }),
 );
@@ -70,6 +71,11 @@ console.log(
 function meanShare(outcomes) {
   const shares = repositories.map((all) => all.filter(({ outcome }) => outcomes.includes(outcome)).length / all.length);
   return (shares.reduce((sum, share) => sum + share, 0) / Math.max(shares.length, 1)).toFixed(2);
+}
+
+function shareOfPatches(protection) {
+  const patches = repositories.flat().filter((each) => each.protection !== undefined);
+  return (patches.filter((each) => each.protection === protection).length / Math.max(patches.length, 1)).toFixed(2);
 }
 
 async function measure(copy, repository) {
@@ -131,6 +137,7 @@ async function attempt(input, finding, answers, asked = []) {
     changes,
     reasons,
     followUps,
+    protection,
     questions = [],
   } = await prepareRewrite(input, findings, 'dual-publish', { answers });
   const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
@@ -138,7 +145,8 @@ async function attempt(input, finding, answers, asked = []) {
     return {
       outcome: kinds.length === 0 ? 'automatic' : 'asks',
       codes: [],
-      detail: kinds.join(' '),
+      detail: [protection, ...kinds].join(' '),
+      protection,
       changes,
       asked,
       followUps,

@@ -1,4 +1,5 @@
 import type { HeuristicId } from './heuristic.js';
+import type { Protection } from './outcome.js';
 import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
 
 /** Order of commit and publish: see the glossary in docs/concepts.md. */
@@ -129,6 +130,8 @@ export interface Finding {
   readonly stage: Stage;
   /** Missing if its scope commits all or nothing, and without a scope. */
   readonly partialCommits?: readonly PartialCommit[];
+  /** Set if a quiet scope stores its message. With a gap, it is still a finding at outbox-only. */
+  readonly protection?: Protection;
 }
 
 /** How a scope can commit a write without its event: after an error, or in the middle of its work. */
@@ -144,6 +147,7 @@ export interface SafePublish extends Place {
   readonly destination: string | null;
   /** As of a finding, at outbox-only. */
   readonly partialCommits?: readonly PartialCommit[];
+  readonly protection?: Protection;
   /** The function around it. Internal. */
   readonly handler: Handler | null;
   /** Internal. */

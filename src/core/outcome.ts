@@ -61,6 +61,8 @@ export type CodemodResult =
       readonly kind: 'blocked';
       /** What the rewrite gives with the recommended answers, if only questions are open. */
       readonly protection?: Protection;
+      /** The answers that were used so far, if only questions are open. */
+      readonly answers?: Readonly<Record<string, string>>;
       /** Empty if answers to the questions are all that is missing. */
       readonly reasons: readonly Reason[];
       readonly questions: readonly Question[];

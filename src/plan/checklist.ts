@@ -1,6 +1,7 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import type { Question, Reason } from '../core/outcome.js';
+import type { Protection, Question, Reason } from '../core/outcome.js';
+import { CRASH_LEAVES, weakestOf } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -15,6 +16,7 @@ import { gateReason } from './reasons.js';
 
 /** Whether the next rewrite of a handler is possible. */
 export interface RewriteVerdict {
+  readonly protection?: Protection | undefined;
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
   readonly questions?: readonly Question[];
@@ -158,6 +160,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
+  const protection = handler.protection ?? weakestOf(handler.findings.map((each) => rewriteOf(each).protection));
   const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
   return {
     key,
@@ -177,6 +180,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
         isLater: first !== null,
         flags: gateFlags(facts),
       }),
+      ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.`]),
       ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
     ],
   };

@@ -11,6 +11,8 @@ import {
   type Stage,
   type Subscriber,
 } from '../core/finding.js';
+import type { Protection } from '../core/outcome.js';
+import { weakestOf } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
 import { serviceOf } from '../workspace/services.js';
@@ -36,6 +38,8 @@ export interface HandlerState {
   readonly findings: readonly Finding[];
   /** How its scopes can commit a write without its event. */
   readonly partialCommits: readonly PartialCommit[];
+  /** The weakest of its quiet scopes. */
+  readonly protection: Protection | undefined;
   /** How it is named on the command line. */
   readonly subject: string;
   /** How people call it: its name, with the file where the name is not enough. */
@@ -103,6 +107,7 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     service: serviceOf(services, file)?.name ?? '',
     stage: stageOf(findings),
     partialCommits: [...new Set([...findings, ...stores].flatMap(({ partialCommits = [] }) => partialCommits))],
+    protection: weakestOf([...findings, ...stores].map(({ protection }) => protection)),
     kind: kindOf(findings),
     subscribers: subscribersOf(
       { names: destinations, goesToExchange: findings.some(goesToExchange) },
@@ -115,7 +120,7 @@ function toState({ handler, findings, stores }: Group, { result, services, named
 }
 
 function stageOf(findings: readonly Finding[]): Stage {
-  if (findings.length === 0) return 'outbox-only';
+  if (findings.every(({ stage }) => stage === 'outbox-only')) return 'outbox-only';
   return findings.some(({ stage }) => stage === 'legacy') ? 'legacy' : 'dual-publish';
 }
 

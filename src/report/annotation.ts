@@ -40,13 +40,15 @@ export function publishPlace({ publish }: Finding): Place {
 }
 
 /** What goes wrong, in one sentence. */
-export function findingSentence({ kind, handler, publish, writes, stage }: Finding): string {
+export function findingSentence({ kind, handler, publish, writes, stage, protection }: Finding): string {
   const event = publish.destination === null ? 'an event' : `'${publish.destination}'`;
   const targets = [...new Set(writes.flatMap(({ target }) => (target === null ? [] : [target])))];
   const state =
     targets.length === 0
       ? 'a write'
       : `${targets.slice(0, 3).join(', ')}${targets.length > 3 ? ` and ${targets.length - 3} more` : ''}`;
+  if (protection === 'gap')
+    return `${handler.name} commits ${state} before it stores ${event} in the outbox: a crash between the two loses the event.`;
   if (stage === 'dual-publish')
     return `${handler.name} stores ${event} in the outbox and still publishes it itself (${publish.bus}).`;
   if (publish.bus === OUTBOX)

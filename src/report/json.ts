@@ -1,6 +1,6 @@
 import type { Finding, SafePublish, Subscriber } from '../core/finding.js';
 import type { OutboxPlace, OutboxSeen } from '../core/outbox.js';
-import type { Question, Reason } from '../core/outcome.js';
+import type { Protection, Question, Reason } from '../core/outcome.js';
 import type { CallSite } from '../core/place.js';
 import { passedOver, type ScanResult } from '../core/report.js';
 import { stackSentence } from '../core/stacks.js';
@@ -12,6 +12,8 @@ export interface RewriteVerdict {
   readonly reasons: readonly Reason[];
   /** With no reasons, answers to these are all that is missing. */
   readonly questions?: readonly Question[];
+  /** What a crash can leave after the rewrite to dual-publish. */
+  readonly protection?: Protection | undefined;
 }
 
 export type RewriteOf = (finding: Finding) => RewriteVerdict;
@@ -82,6 +84,7 @@ export function renderJson(result: ScanResult, options: JsonOptions): string {
 /** One finding in the published shape; `explain --format json` prints it, too. */
 export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object {
   const { id, kind, severity, confidence, handler, publish, writes, witness, stage, partialCommits } = finding;
+  const protection = finding.protection ?? rewrite.protection;
   return {
     id,
     kind,
@@ -113,11 +116,13 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
       possible: rewrite.possible,
       reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })),
       ...(rewrite.questions?.length ? { questions: rewrite.questions } : {}),
+      ...(protection === undefined ? {} : { protection }),
     },
   };
 }
 
-export function toJsonSafe({ file, line, bus, destination, reason, heuristic, partialCommits }: SafePublish): object {
+export function toJsonSafe(safe: SafePublish): object {
+  const { file, line, bus, destination, reason, heuristic, partialCommits, protection } = safe;
   return {
     file,
     line,
@@ -125,6 +130,7 @@ export function toJsonSafe({ file, line, bus, destination, reason, heuristic, pa
     destination,
     reason,
     ...(heuristic === undefined ? {} : { heuristic }),
+    ...(protection === undefined ? {} : { protection }),
     ...(partialCommits === undefined ? {} : { partialCommits }),
   };
 }

@@ -121,13 +121,14 @@ function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
 }
 
 function headLine(
-  { handler, kind, severity, confidence, publish, stage }: Finding,
+  { handler, kind, severity, confidence, publish, stage, protection }: Finding,
   { style, codeWidth, lineWidth }: Layout,
 ): string {
   const column = codeWidth + lineWidth + 8;
   const color = severity === 'error' ? style.red : style.yellow;
   const label = stage === 'legacy' ? color(kind) : style.green(stage);
   const facts = [
+    ...(protection === undefined ? [] : [protection]),
     printable(publish.bus),
     printable(publish.destination ?? 'destination unknown'),
     ...(confidence === 'high' ? [] : [`${confidence} confidence`]),
@@ -138,7 +139,8 @@ function headLine(
 
 function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): string {
   const { id, handler, stage } = finding;
-  if (!isForOutbox(finding) || hasCodemod?.(finding) !== true) return style.dim(`    explain ${id}`);
+  if (!isForOutbox(finding) || stage === 'outbox-only' || hasCodemod?.(finding) !== true)
+    return style.dim(`    explain ${id}`);
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   return style.dim(`    explain ${id} · rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`);
 }
@@ -164,7 +166,7 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const crash: Row = {
     place: null,
     code: '',
-    role: finding.stage === 'legacy' ? 'crash' : 'kept',
+    role: finding.stage === 'legacy' || finding.protection === 'gap' ? 'crash' : 'kept',
     text: crashText(finding, event),
   };
   if (kind === 'lost-event') return numbered([...writeRows, crash, publishRow, ...shown.filter(isLater).map(toRow)]);
@@ -187,7 +189,8 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
   return { committed: 'committed', pending: 'written, not committed yet', after: 'written afterwards' }[order];
 }
 
-function crashText({ kind, stage }: Finding, event: string): string {
+function crashText({ kind, stage, protection }: Finding, event: string): string {
+  if (protection === 'gap') return `a crash here still loses ${event}; an outage of the broker does not`;
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
   return kind === 'lost-event'
     ? `a crash here loses ${event}, and no log says so`

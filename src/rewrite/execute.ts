@@ -1,12 +1,12 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, type Finding, type Subscriber } from '../core/finding.js';
-import type { CodemodResult, Question, Reason } from '../core/outcome.js';
+import type { CodemodResult, Protection, Question, Reason } from '../core/outcome.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './engine/codemod.js';
-import { dualPublishScope } from './typescript/captured/dual-publish-scope.js';
+import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
@@ -19,8 +19,8 @@ import { contextFor, type RewriteInput, type RewriteWishes } from './engine/cont
 import { changed, toChanges, type Promised } from './engine/proof.js';
 import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
+import { GAINS_ID } from './typescript/captured/finish.js';
 import { breakLongLines } from './typescript/captured/long-lines.js';
-import { KEPT_INDENT } from './typescript/captured/long-span.js';
 
 /** A rewrite that is proved, or the reasons why there is none. */
 export interface Prepared {
@@ -32,6 +32,8 @@ export interface Prepared {
   readonly snippet?: string;
   /** The answers that the changes rest on. */
   readonly answers?: Readonly<Record<string, string>>;
+  /** What a crash can leave after a rewrite to dual-publish. */
+  readonly protection?: Protection | undefined;
   readonly codemod: string | null;
   readonly followUps: readonly string[];
   /** Whether types could be checked. */
@@ -56,7 +58,10 @@ export async function prepareRewrite(
     followUps: [
       ...prepared.followUps,
       ...(prepared.codemod === 'dual-publish-direct' ? [NEEDS_MANAGER] : []),
-      ...noteExactAssertions(findings, contextFor(input, file, wishes)),
+      ...(prepared.codemod === dualPublishScope.id ? [] : [GAINS_ID]),
+      ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.includes(GAINS_ID)
+        ? []
+        : noteExactAssertions(findings, contextFor(input, file, wishes))),
     ],
   };
 }
@@ -149,6 +154,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
       changes: [],
       reasons,
       questions,
+      protection: result.protection,
       ...(snippet === null ? {} : { snippet }),
       codemod,
       followUps: [],
@@ -183,20 +189,16 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     reasons: [],
     codemod,
     answers: result.answers ?? {},
+    protection: result.protection,
     followUps: [...result.followUps, ...noteUnresolvedRoute(result.unresolvedRouteIn)],
     typesChecked: proof.typesChecked,
   };
 }
 
 async function format(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
-  // The formatter skips a long scope, and so the line with its options.
-  const count = (text: string | null): number => text?.split(KEPT_INDENT).length ?? 1;
-  const plain = changes.map((each) =>
-    count(each.after) > count(each.before) ? breakLongLines(workspace, each) : each,
-  );
-  const formatted = await formatChanges(workspace, plain);
+  const formatted = await formatChanges(workspace, changes);
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
-  const broken = formatted.map((change) => (plain.includes(change) ? breakLongLines(workspace, change) : change));
+  const broken = formatted.map((change) => (changes.includes(change) ? breakLongLines(workspace, change) : change));
   return formatNewChanges(workspace, broken);
 }
 
@@ -235,6 +237,7 @@ export interface RewritePreview {
   readonly reasons: readonly Reason[];
   readonly questions?: readonly Question[];
   readonly snippet?: string;
+  readonly protection?: Protection | undefined;
   readonly needsNoOutbox?: true;
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
@@ -263,14 +266,14 @@ function preview(
   subject: Finding['handler'] | Subscriber,
 ): RewritePreview {
   if (result.kind === 'blocked') {
-    const { reasons, snippet } = result;
+    const { reasons, snippet, protection } = result;
     const questions = openQuestions(result);
-    return { possible: false, reasons, questions, ...(snippet === null ? {} : { snippet }), patch: '' };
+    return { possible: false, reasons, questions, protection, ...(snippet === null ? {} : { snippet }), patch: '' };
   }
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
     const changes = toChanges(workspace, result.edits, result.newFiles).map((each) => breakLongLines(workspace, each));
-    return { possible: true, reasons: [], patch: toPatch(changes) };
+    return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };
   }

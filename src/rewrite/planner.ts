@@ -1,5 +1,5 @@
 import { dualPublishDirect } from './typescript/explicit/dual-publish-direct.js';
-import { dualPublishScope } from './typescript/captured/dual-publish-scope.js';
+import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
 import { inboxAmqpConsume } from './typescript/explicit/inbox-amqp-consume.js';
 import { inboxEventPattern } from './typescript/explicit/inbox-event-pattern.js';
 import { inboxRabbitSubscribe } from './typescript/explicit/inbox-rabbit-subscribe.js';
@@ -45,7 +45,6 @@ import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from
 import { chooseForm, prefersCaptured, type Attempt } from './typescript/forms.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
 import { withExplicitCode } from './typescript/trace/generated-imports.js';
-import { MAX_INDENTED_LINES } from './typescript/captured/long-span.js';
 
 /** Returns all findings of a finding's handler. In-process events are left out if it has events for a broker. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
@@ -86,7 +85,7 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
   const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
   const sharesCapture = context.form === null && isExplicit && findings.some((each) => isCaptured(each, context));
-  const isCapturedFirst = prefersCaptured(context) || sharesCapture;
+  const isCapturedFirst = prefersCaptured(context);
   const explicit = (): Attempt | null => {
     // A scope that runs this handler stores its message already. With `store`, it would be stored twice.
     if (!isExplicit || (sharesCapture && runsInScope(findings[0].handler.span, context))) return null;
@@ -94,12 +93,14 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
     const { result } = planned;
     if (context.form === 'explicit') return { ...planned, isFinal: true };
     if (result.kind !== 'edits')
-      return { ...planned, isFinal: result.kind !== 'skip' || FINAL.has(result.reason.code) };
-    return isCapturedFirst ? planned : { ...planned, drawback: advantageOfCapture(result, findings, context) };
+      return { ...planned, isFinal: !sharesCapture && (result.kind !== 'skip' || FINAL.has(result.reason.code)) };
+    const drawback = sharesCapture
+      ? 'Its publisher is captured already.'
+      : advantageOfCapture(result, findings, context);
+    return { ...planned, drawback };
   };
   const captured = (): Attempt => ({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) });
-  const whyCaptured = sharesCapture ? 'Its publisher is captured already.' : undefined;
-  return chooseForm({ isCapturedFirst, whyCaptured, captured, explicit, refusal: withExplicitCause }, context);
+  return chooseForm({ isCapturedFirst, captured, explicit, refusal: withExplicitCause }, context);
 }
 
 /** Returns the contexts to plan with, in order, after the explicit form has failed the type check. */
@@ -114,16 +115,14 @@ export function fallbacksOf(to: RewriteStage, context: CodemodContext): readonly
 
 /** Returns why the captured form is better than these edits of the explicit one, or null. */
 function advantageOfCapture(
-  { edits, unresolvedRouteIn }: CodemodResult & { readonly kind: 'edits' },
+  { unresolvedRouteIn }: CodemodResult & { readonly kind: 'edits' },
   findings: HandlerFindings,
   context: CodemodContext,
 ): string | null {
   // The explicit form ends by removing the call of a wrapper, and may leave a route for the user to write.
   if (unresolvedRouteIn !== undefined || !onlyPublishes(findings, context))
     return 'It keeps what the publisher does besides, and takes the destination from the call.';
-  const indented = edits.filter(({ text }) => /^[ \t]+$/.test(text)).length;
-  const hasAggregate = context.aggregate.id !== null || context.aggregate.type !== null;
-  return indented > MAX_INDENTED_LINES && !hasAggregate ? 'It keeps the diff short.' : null;
+  return null;
 }
 
 /** Only the explicit form takes a transaction with options, so its refusal is the one that the owner can act on. */
@@ -177,6 +176,8 @@ function guardStage(findings: HandlerFindings, to: RewriteStage): void {
       `Publishes of '${handler.name}' (${handler.file}:${handler.line}) are at different stages. Bring them together by hand first.`,
     );
   const [stage] = stages;
+  if (stage === 'outbox-only')
+    refuse('already-there', `'${handler.name}' (${handler.file}:${handler.line}) is at 'outbox-only' already.`);
   if (to === 'outbox-only') {
     if (stage !== 'dual-publish')
       refuse(
@@ -316,7 +317,7 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
     const advice = other?.result.kind === 'skip' ? other.result.reason : null;
     if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
       return { ...planned, result: { ...result, reasons: [advice, ...result.reasons] } };
-    return isCapturedFirst ? withExplicitCause(planned, other) : planned;
+    return planned;
   };
   return chooseForm({ isCapturedFirst, captured, explicit, refusal }, context);
 }

@@ -1,4 +1,5 @@
 // The levels of a quiet scope. Its transaction is in `pool/quiet-scope`, which only `joinPool` loads.
+import { setImmediate } from 'timers';
 import { hasMethod } from './driver-types.js';
 import type { Deferred, Frame, Scope } from './scope.js';
 
@@ -29,6 +30,8 @@ export interface Quiet {
   readonly hasPool: boolean;
   /** Whether a write or a message waits for the commit. */
   readonly isUncommitted: boolean;
+  /** Whether a write waits for the commit, and no message has been published. */
+  readonly hasWriteWithoutMessage: boolean;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
   isInTransaction(frame: Frame): boolean;
   add(message: QuietMessage): void;
@@ -64,6 +67,9 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
     return await work();
   } finally {
     const { transaction } = quiet;
+    // An emitter may start its listeners in the next turn of the event loop.
+    if (parent === null && transaction?.hasWriteWithoutMessage === true)
+      await new Promise((resolve) => setImmediate(resolve));
     // Work that is not awaited may be about to publish. The caller does not wait for it beyond the commit.
     if (parent === null && pending.size > 0 && transaction?.isUncommitted === true)
       await Promise.race([Promise.allSettled(Array.from(pending)), transaction.nextCommit()]);

@@ -28,6 +28,10 @@ export interface ScopeOptions {
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
   /** With a joined pool: nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
   readonly quiet?: boolean;
+  /** What `scan` and `status` report of a quiet scope that protects less than all writes. The run time does not read it. */
+  readonly protection?: 'last-write' | 'gap';
+  /** In a quiet scope: lets the writes after the first message commit by themselves, or all writes. */
+  readonly holds?: 'until-send' | 'none';
   /** In a quiet scope: the types whose sends wait for the next send or commit, so that their rows are stored together. */
   readonly defer?: true | readonly string[];
   /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */

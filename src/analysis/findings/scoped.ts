@@ -8,6 +8,7 @@ import {
   type StoredEvent,
   type Write,
 } from '../../core/finding.js';
+import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
 import type { JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
@@ -27,18 +28,19 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
   for (const finding of all) {
-    const whole = scopeOf(finding, calls, joinsAtPool);
+    const whole = quietScopeOf(finding, calls) ?? scopeOf(finding, calls, joinsAtPool);
     const scope = whole ?? scopeOf(withinRound(finding, calls), calls, joinsAtPool);
     if (scope === undefined) {
       findings.push(finding);
       continue;
     }
     const { handler, publish, witness } = finding;
-    const partialCommits = findPartialCommits(finding, scope, calls);
-    const partial = partialCommits.length === 0 ? {} : { partialCommits };
+    const protection = protectionOf(finding, scope, joinsAtPool);
+    const partialCommits = protection === undefined ? findPartialCommits(finding, scope, calls) : [];
+    const partial = { ...(partialCommits.length === 0 ? {} : { partialCommits }), ...(protection && { protection }) };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
-    if (scope.stage === 'outbox-only') {
+    if (scope.stage === 'outbox-only' && protection !== 'gap') {
       const { span, file, line } = publish.path[0] ?? publish;
       const own = scope.events.find(({ type }) => type === publish.destination) ?? scope.events[0];
       safe.push({
@@ -57,14 +59,56 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
       ...finding,
       ...partial,
       kind: 'lost-event',
-      stage: 'dual-publish',
+      stage: scope.stage === 'outbox-only' ? 'outbox-only' : 'dual-publish',
       severity: 'warning',
       // Whoever wrapped the calls has confirmed what their names suggest.
       confidence: finding.confidence === 'low' ? 'medium' : finding.confidence,
-      witness: witness.map((step) => (step.role === 'crash' ? { ...step, text: NOTHING_LOST } : step)),
+      witness: witness.map((step) =>
+        step.role === 'crash' && protection !== 'gap' ? { ...step, text: NOTHING_LOST } : step,
+      ),
     });
   }
   return { findings, safe, stored };
+}
+
+/** A quiet scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
+function quietScopeOf({ handler, publish }: Finding, calls: ScopeCalls): ScopeCall | undefined {
+  const around = [...calls.scopes.values()].filter((scope) => holds(scope, publish));
+  const own = around.find(
+    ({ span, protection }) =>
+      protection !== undefined && (isWithin(span, handler.span) || isDecoratorOf(span, handler.span)),
+  );
+  const listing = own?.events.length === 0 ? around.find(({ events }) => events.length > 0) : own;
+  return own !== undefined && listing !== undefined && isCaptured(publish, calls)
+    ? { ...own, events: listing.events }
+    : undefined;
+}
+
+function isDecoratorOf(scope: Span, method: Span): boolean {
+  return scope.file === method.file && scope.end === method.end;
+}
+
+/** Returns what a quiet scope states, or less if the code shows that: a write may have moved out of it since. */
+function protectionOf(
+  { handler, writes }: Finding,
+  scope: ScopeCall,
+  joinsAtPool: JoinsAtPool,
+): Protection | undefined {
+  const earlier = writes.filter(({ order }) => order !== 'after');
+  const held = earlier.filter((write) => holds(scope, write) && joinsAtPool(handler.file, write));
+  if (scope.protection === undefined || held.length === earlier.length) return scope.protection;
+  return held.length === 0 ? 'gap' : scope.protection;
+}
+
+function holds(scope: ScopeCall, effect: Publish | Write): boolean {
+  return [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span));
+}
+
+/** A wrapper may be captured at its entry. */
+function isCaptured(publish: Publish, { captured }: ScopeCalls): boolean {
+  return [...captured.values()].some((span) =>
+    [publish, ...publish.path].some((site) => beginsWith(site.span, span) || isWithin(site.span, span)),
+  );
 }
 
 /** Where each round of a loop has a scope, an event belongs to the writes on its own side: before, in or after the loop. */
@@ -108,20 +152,11 @@ function scopeOf(
   joinsAtPool: JoinsAtPool,
 ): ScopeCall | undefined {
   if (calls.scopes.size === 0) return undefined;
-  // A wrapper may be captured at its entry.
-  const isCaptured = [...calls.captured.values()].some(
-    (span) =>
-      beginsWith(publish.span, span) ||
-      isWithin(publish.span, span) ||
-      publish.path.some((site) => beginsWith(site.span, span) || isWithin(site.span, span)),
-  );
   const isJoined = (write: Write): boolean =>
     joinsAtPool(handler.file, write) ||
     transactionsOf(write).every((transaction) => isEnlisted({ ...write, transaction }, calls));
-  if (!isCaptured || !writes.every(isJoined)) return undefined;
+  if (!isCaptured(publish, calls) || !writes.every(isJoined)) return undefined;
   const scopes = [...calls.scopes.values()].filter(({ events }) => events.length > 0);
-  const holds = (scope: ScopeCall, effect: Publish | Write): boolean =>
-    [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span));
   // The walk does not see that such an exit skips the writes after the scope.
   const isSkipped = (scope: ScopeCall, write: Write): boolean => scope.handsOverExit && write.order === 'after';
   const holdsAll = (scope: ScopeCall): boolean =>

@@ -25,7 +25,7 @@ export function parseAnswers(given: readonly string[] = []): Answers {
 
 /** Questions that earlier releases asked where this one can tell by itself. A script may still answer them. */
 const MAY_BE_SETTLED =
-  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit):/;
+  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit|result|confirm|send-mode|loader|table-lock|collection|skip|event-id|return)(?::|$)|^gap(?::|$)/;
 
 interface AnswerFlags {
   readonly all?: boolean;

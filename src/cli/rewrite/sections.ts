@@ -2,7 +2,6 @@ import { findEventName, type Finding, type Subscriber } from '../../core/finding
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { TableFacts } from '../../plan/facts.js';
 import type { Prepared } from '../../rewrite/execute.js';
-import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
@@ -26,9 +25,6 @@ export function eventLabel({ publish }: Finding): string {
   return findEventName(publish) ?? `its ${publish.bus} message`;
 }
 
-const GAINS_ID =
-  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
-
 const NEEDS_QUEUE =
   "If no queue is bound for the event, RabbitMQ dropped it silently, whereas the relay retries it and then marks its row as failed. To go on dropping it, set 'options: { mandatory: false }' in its route.";
 
@@ -43,8 +39,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     : to === 'dual-publish'
       ? {
           changes: [
-            `${handler} stores ${events} in the outbox, in the same transaction as its write.`,
-            ...(findings.some((each) => isPhp(each.handler.file)) ? [] : [GAINS_ID]),
+            `${handler} stores ${events} in the outbox${prepared.protection === 'gap' ? ' before it sends' : ', in the same transaction as its write'}.`,
             change.hasRelay
               ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
               : 'It still publishes directly. A stored event is delivered only once the relay runs.',
@@ -102,7 +97,7 @@ function risk(finding: Finding, quote: Quote): string {
   const [handler, event] = [quote(finding.handler.name), quote(eventLabel(finding))];
   if (finding.kind === 'phantom-event')
     return `${handler} publishes ${event} before its write is committed. If the write fails, subscribers act on something that never happened.`;
-  return finding.stage === 'legacy'
+  return finding.stage === 'legacy' || finding.protection === 'gap'
     ? `${handler} commits its write and then publishes ${event}. A crash or a broker failure in between loses the event.`
     : `A crash after the commit loses the direct publish of ${event} in ${handler}. The outbox already holds the event.`;
 }

@@ -29,8 +29,8 @@ export function scanAndPlan(context: CommandContext, paths: readonly string[]): 
     for (const finding of analysed.result.findings) {
       count(finding.handler.file);
       previewOf ??= await createPreview(analysed, recorded);
-      const { possible, reasons, questions } = previewOf(finding);
-      verdicts.set(finding.id, { possible, reasons, questions });
+      const { possible, reasons, questions, protection } = previewOf(finding);
+      verdicts.set(finding.id, { possible, reasons, questions, protection });
     }
     return { result, verdicts };
   });

@@ -1,6 +1,7 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
 import { bearsCopies } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
+import { CRASH_LEAVES } from '../../core/protection.js';
 import type { Figures } from '../../check/schema/operations/figures.js';
 import {
   connectorProblem,
@@ -85,6 +86,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...[...distinctRoutes(service.missingRoutes), ...service.unconfirmedRoutes].map(({ message }) =>
       line('warning', printable(message)),
     ),
+    ...protectionLines(service.handlers).map((text) => line('protection', printable(text))),
     ...service.handlers
       .filter(({ partialCommits }) => partialCommits.length > 0)
       .map((handler) => line('note', printable(partialCommitSentence(handler, handler.partialCommits)))),
@@ -250,6 +252,7 @@ export function toJsonStatus(progress: Progress): object {
       stage: handler.stage,
       kind: handler.kind,
       events: handler.events,
+      protection: handler.protection,
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
       proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
@@ -266,4 +269,14 @@ function toJsonProof(proof: ProofState | undefined): object | undefined {
   if (proof === undefined) return undefined;
   const { verdict, isOutdated, summary, observed, command, recordedAt } = proof;
   return { verdict, outdated: isOutdated, summary, observed, command, recordedAt };
+}
+
+/** Names the handlers that have less than full protection. */
+function protectionLines(handlers: readonly HandlerState[]): readonly string[] {
+  return Object.entries(CRASH_LEAVES).flatMap(([name, meaning]) => {
+    const own = handlers.filter(({ protection }) => protection === name);
+    const named =
+      name === 'all-writes' ? `${own.length} of ${handlers.length} handlers` : own.map(({ label }) => label).join(', ');
+    return own.length === 0 ? [] : `${name}: ${named} (${meaning})`;
+  });
 }

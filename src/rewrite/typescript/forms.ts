@@ -1,7 +1,7 @@
 /** Chooses between the captured and the explicit form. */
 import type { CodemodResult } from '../../core/outcome.js';
 import { isJoined } from '../../workspace/joins.js';
-import type { CodemodContext, Planned, RewriteForm } from '../engine/codemod.js';
+import type { CodemodContext, Planned } from '../engine/codemod.js';
 
 /** The plan of one form. */
 export interface Attempt extends Planned {
@@ -13,8 +13,6 @@ export interface Attempt extends Planned {
 
 export interface Candidates {
   readonly isCapturedFirst: boolean;
-  /** Why the captured form is taken where no other was tried before it. */
-  readonly whyCaptured?: string | undefined;
   captured(): Attempt;
   /** Returns null if the explicit form does not apply. */
   explicit(): Attempt | null;
@@ -28,33 +26,27 @@ export function prefersCaptured({ form, service, workspace, aggregate }: Codemod
   return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
 }
 
-/** Returns the plan of the first form that has edits, with a note if that is not the service's form. */
+/**
+ * Returns the plan of the service's form. Where that is the explicit one and does not fit, returns the captured one with a note.
+ * The explicit form is never taken in place of the captured one.
+ */
 export function chooseForm(candidates: Candidates, context: CodemodContext): Planned {
-  const order: RewriteForm[] = candidates.isCapturedFirst ? ['captured', 'explicit'] : ['explicit', 'captured'];
-  const tried: Partial<Record<RewriteForm, Attempt>> = {};
-  let why = candidates.whyCaptured ?? 'The explicit form does not know its language, ORM or client.';
-  for (const form of order) {
-    const attempt = candidates[form]();
-    if (attempt === null) continue;
-    const { codemod, result, drawback = null, isFinal = false } = attempt;
-    if (result.kind === 'edits' && drawback === null) {
-      const isUnusual =
-        form === 'explicit'
-          ? tried.captured !== undefined
-          : context.form === null && context.service.form === 'explicit';
-      const notes = isUnusual ? [`This is the ${form} form, unlike the rest of the service. ${why}`] : [];
-      return { codemod, result: { ...result, followUps: [...result.followUps, ...notes] } };
-    }
-    if (isFinal && form === order[0]) return attempt;
-    tried[form] = attempt;
-    why = drawback ?? describeObstacle(result);
-  }
-  const { captured, explicit = null } = tried;
-  if (captured === undefined) throw new Error('the captured form was not tried');
-  return explicit?.result.kind === 'edits' ? explicit : candidates.refusal(captured, explicit);
+  if (candidates.isCapturedFirst) return candidates.captured();
+  const explicit = candidates.explicit();
+  const { result, drawback = null, isFinal = false } = explicit ?? {};
+  if (explicit !== null && (isFinal || (result?.kind === 'edits' && drawback === null))) return explicit;
+  const captured = candidates.captured();
+  if (captured.result.kind !== 'edits')
+    return explicit?.result.kind === 'edits' ? explicit : candidates.refusal(captured, explicit);
+  if (context.form !== null || context.service.form !== 'explicit') return captured;
+  const why =
+    drawback ??
+    (result === undefined ? 'The explicit form does not know its language, ORM or client.' : describeObstacle(result));
+  const followUps = [...captured.result.followUps, `This is the captured form, unlike the rest of the service. ${why}`];
+  return { ...captured, result: { ...captured.result, followUps } };
 }
 
 function describeObstacle(result: CodemodResult): string {
   if (result.kind !== 'blocked') return result.kind === 'edits' ? '' : result.reason.message;
-  return result.reasons[0]?.message ?? `The captured one asks: ${result.questions[0]?.text ?? ''}`;
+  return result.reasons[0]?.message ?? result.questions[0]?.text ?? '';
 }

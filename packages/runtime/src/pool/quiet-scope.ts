@@ -33,6 +33,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** The pool of the last write, or else of the last read. */
   private pool: Pool | null = null;
   private hasWritten = false;
+  private hasMessage = false;
   /** Those that use the shared connection. */
   private readonly leases = new Set<object>();
   /** A transaction has begun beside other work, so nothing tells whose a message is. */
@@ -71,6 +72,16 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun || this.waiting.length > 0;
   }
 
+  get hasWriteWithoutMessage(): boolean {
+    return this.hasBegun && !this.hasMessage;
+  }
+
+  /** False where the option `holds` lets the caller's statements run as they would without a scope. */
+  private get holdsWrites(): boolean {
+    const holds = openFrame()?.options.holds;
+    return holds === undefined || (holds === 'until-send' && !this.hasMessage);
+  }
+
   isBegunOn(pool: Pool): boolean {
     return this.hasBegun && this.transaction?.shared.pool === pool;
   }
@@ -86,6 +97,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
+    if (!this.holdsWrites) return null;
     const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
     if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
       this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
@@ -168,7 +180,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     await this.outer.idle;
     this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
     this.notePool(statement, pool);
-    this.hasWrittenApart ||= isWrite(statement) || statement.reason === 'statement';
+    this.hasWrittenApart ||= this.holdsWrites && (isWrite(statement) || statement.reason === 'statement');
     if (isWrite(statement) && this.own !== null) this.own.hasForeignWrite = true;
   }
 
@@ -192,6 +204,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   add(message: QuietMessage): void {
+    this.hasMessage = true;
     this.usesDatabase = true;
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {

@@ -1,3 +1,4 @@
+import type { Protection } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import type { Expression, FunctionFact } from '../../../ir/facts.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
@@ -21,6 +22,8 @@ export interface ScopeCall {
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
   /** Its work returns the name of a `return`, `break` or `continue`, which is taken after the scope. */
   readonly handsOverExit: boolean;
+  /** Set for a quiet scope: the protection that it states, or else `all-writes`. */
+  readonly protection?: Protection | undefined;
   /** For a scope in a loop: the calls of one round. */
   readonly round?: Span | undefined;
 }
@@ -68,7 +71,14 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'with-outbox': {
       const events = eventsOf(fieldOf(first, 'events'));
       const round = roundAround(state.program.facts(frame.file), span);
-      const scope = { span, round, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events };
+      const scope = {
+        span,
+        round,
+        line: call.fact.line,
+        stage: textOf(fieldOf(first, 'stage')),
+        events,
+        protection: protectionOf(call.fact.args[0], first),
+      };
       // An outer scope comes before those inside it.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
       const result = run(second, []);
@@ -116,7 +126,14 @@ export function noteDecoratedScope(state: InterpreterState, { file, home }: Fram
   const span = { file, start: decorator.start, end: fact.end };
   const stage = textOf(fieldOf(options, 'stage'));
   const { scopes, keeping } = scopeCallsOf(state);
-  scopes.set(spanKey(span), { span, line: decorator.line, stage, events, handsOverExit: false });
+  scopes.set(spanKey(span), {
+    span,
+    line: decorator.line,
+    stage,
+    events,
+    handsOverExit: false,
+    protection: protectionOf(decorator.args[0], options),
+  });
   if (mayKeep(options)) keeping.set(spanKey(span), span);
 }
 
@@ -155,6 +172,14 @@ export function withCapturedArguments(
     return call;
   const isForwarded = fact.args.every((arg) => arg.kind === 'spread' && arg.of.kind === 'name');
   return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
+}
+
+/** The interpreter does not evaluate booleans, so `quiet` is read as it is written. */
+function protectionOf(written: Expression | undefined, options: Value): Protection | undefined {
+  const quiet = written?.kind === 'object' ? written.properties.find(({ name }) => name === 'quiet')?.value : undefined;
+  const stated = textOf(fieldOf(options, 'protection'));
+  if (quiet?.kind !== 'boolean' || !quiet.value) return undefined;
+  return stated === 'gap' || stated === 'last-write' ? stated : 'all-writes';
 }
 
 function mayKeep(options: Value): boolean {

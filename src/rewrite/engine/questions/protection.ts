@@ -4,19 +4,26 @@ import type { Decision } from '../verdict.js';
 
 const MAX_LISTED_CALLS = 5;
 
-/** `calls` describes the outside calls that stand between the last write and the publish. */
-export function gapQuestion(id: string, calls: readonly string[]): Decision {
+/** `calls` describes the outside calls that stand between the last write and the publish. `obstacle` is a sentence on any other cause. */
+export function gapQuestion(id: string, calls: readonly string[], obstacle: string | null = null): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
+  const cause =
+    calls.length > 0 || obstacle === null
+      ? `The write has to commit before ${listed}, which others can observe.`
+      : `The write has to commit by itself. ${obstacle}`;
   return {
     id,
-    text: `The write has to commit before ${listed}, which others can observe. Leave that gap before the publish?`,
+    text: `${cause} Leave that gap before the publish?`,
     choices: [
       {
         value: 'as-is',
         text: 'The handler does what it did before. A crash in the gap loses the event, as today; an outage of the broker loses nothing.',
       },
-      { value: 'close', text: 'You say for each call whether it runs after the commit or inside the transaction.' },
+      {
+        value: 'close',
+        text: 'All writes and messages share one transaction, and you say for each call whether it runs inside that or after the commit. This changes what the handler does.',
+      },
     ],
     recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },
   };

@@ -81,3 +81,15 @@ export function orderQuestion({
     ],
   };
 }
+
+export function publishFirstQuestion(publish: string, write: string): Wording {
+  return {
+    text: `The publish at ${publish} comes before the write at ${write}. May its message wait until that write has committed?`,
+    choices: [
+      {
+        value: 'commit-first',
+        text: 'The writes and the message commit together, and the message is sent after that. If a write fails, it is not sent.',
+      },
+    ],
+  };
+}

@@ -2,39 +2,27 @@ import { isForOutbox, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../editing/ast.js';
-import { findCodeFile } from '../../../generate/code/language.js';
-import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
-import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
-import { guarded } from '../../engine/refusal.js';
+import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { leadsTo } from '../trace/background.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { checkCatches } from '../rules/catch-rules.js';
 import { Code } from '../trace/code.js';
 import { placeExternalCalls } from '../rules/external-places.js';
-import { renderOptions, planTransaction, type TransactionNeeds } from './options.js';
+import { followsCommit, renderOptions, planTransaction, type TransactionNeeds } from './options.js';
 import { capturePublishes } from './publish-rules.js';
-import { planEvents, type ScopeEvent } from './routes.js';
+import { planEvents } from './routes.js';
 import { ScopeEdits, type ScopeState } from './scope-edits.js';
-import { checkOutbox, checkService } from '../rules/service-rules.js';
-import { unseenFieldNotes } from '../rules/unseen-fields.js';
-import { renderSnippet } from './snippet.js';
+import { checkService } from '../rules/service-rules.js';
 import { anchorsOf, covers, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
-import { describe, fileOf } from '../trace/trace.js';
+import { fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkMovable, wrapSpan } from './wrap.js';
-import { withTrailingReturn } from './trailing-return.js';
-import { canDecorate, decorate } from './decorate.js';
+import { checkMovable } from './wrap.js';
+import { bodyIdNotes, finishScopes, refuseSpan, type FinishedScope } from './finish.js';
+import { canCommitSoFar } from '../rules/plan-state.js';
 import { commitEachRound, divideAtLoops } from './round-scopes.js';
 import { findUndeferrable, withBackgroundQueries } from '../rules/unawaited-work.js';
-
-/** Puts a `withOutbox` scope around the writes and publishes, enlists the queries and captures the messages. */
-export const dualPublishScope = {
-  id: 'dual-publish-scope',
-  title: 'Capture the messages at run time, in one transaction with the writes',
-  plan: (findings, context) => guarded(() => plan(findings, context)),
-} as const satisfies HandlerCodemod;
 
 const ALL_OR_NOTHING =
   'The writes and their events now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
@@ -42,16 +30,16 @@ const ALL_OR_NOTHING =
 const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
 
 /**
- * A scope goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
- * MongoDB, and inside one whose 'catch' has to go on getting the error of the real commit.
+ * Plans a scope that is one transaction from the first write to the last publish. It goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
+ * MongoDB, and inside one whose 'catch' has to go on getting the error of the real commit. With `isKept`, an error commits the work too.
  */
-function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+export function planOneTransaction(findings: HandlerFindings, context: CodemodContext, isKept = false): CodemodResult {
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
   const inner = fn === null ? null : findSpanInTransaction(code, fn, findings);
-  const around = planSpans(code, findings, null);
+  const around = planSpans(code, findings, null, isKept);
   if (inner === null || !(isRefused(around) || catchesOwnCommit(inner))) return around;
-  const inside = planSpans(code, findings, inner);
+  const inside = planSpans(code, findings, inner, isKept);
   return isRefused(inside) && (!isRefused(around) || context.service.database !== 'mongodb') ? around : inside;
 }
 
@@ -66,18 +54,9 @@ function catchesOwnCommit({ fn, statements: [node] }: StatementSpan): boolean {
 }
 
 /** `inner` is the span to take in place of those around the writes' transactions. */
-function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null): CodemodResult {
+function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null, isKept: boolean): CodemodResult {
   const { context } = code;
   const verdict = new Verdict(context.answers);
-  const blocked = (): CodemodResult => {
-    const { reasons, questions } = verdict;
-    return {
-      kind: 'blocked',
-      reasons,
-      questions,
-      snippet: reasons.length > 0 ? renderSnippet(findings, context) : null,
-    };
-  };
   const edits = new ScopeEdits(code, verdict);
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
@@ -104,18 +83,9 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
     const awaited = findUndeferrable(first);
     const state = awaited.length === 0 ? first : trace(awaited);
     const steps = withBackgroundQueries(state);
-    const scope = planScope({ ...state, steps });
-    const isDecorated = kind === 'handler' && scope.onError === null && 'list' in span && canDecorate(code, span);
-    edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
-    edits.loadForLibraries(span.fn, steps);
-    for (const event of scope.events) edits.needRoute(span.fn, event);
-    return { span, isDecorated, ...scope };
+    return { state: { ...state, steps }, span, ...planScope({ ...state, steps }, isKept) };
   });
-  if (scopes.length === 0 || scopes.length < hosts.length)
-    verdict.refuse(
-      'publish-not-found',
-      `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
-    );
+  if (scopes.length === 0 || scopes.length < hosts.length) refuseSpan(findings, verdict);
   if (
     scopes.some(({ span }, at) =>
       scopes
@@ -131,59 +101,28 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
       'mixed-transactions',
       `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
     );
-  const routes = new Map(
-    scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
+  const isTogether = inner !== null || scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds);
+  const isSplit = scopes.some(({ state }) =>
+    state.steps.some((step) => step.kind === 'external' && followsCommit(state, step)),
   );
-  if (verdict.reasons.length === 0) checkOutbox(context, verdict);
-  if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
-  const { workspace, service } = context;
-  if (findCodeFile(workspace, service, 'relay/relay') !== null && routes.size > 0)
-    verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
-  for (const { span, events, needs, onError, isDecorated } of scopes) {
-    const options = renderOptions(events, needs, edits.set.open(fileOf(span.fn)).style, isDecorated);
-    if (isDecorated) decorate(edits.set, span.fn, options);
-    else
-      wrapSpan(
-        edits.set,
-        'list' in span && onError === null ? withTrailingReturn(span) : span,
-        (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
-      );
-  }
-  return {
-    kind: 'edits',
-    edits: edits.finish(),
-    newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [
-      inner !== null || scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds)
-        ? TOGETHER
-        : ALL_OR_NOTHING,
-      ...verdict.notes,
-      ...unseenFieldNotes(code, findings),
-      ...bareBodyNotes(code, findings),
-    ],
-    answers: verdict.answered,
-  };
+  const result = finishScopes(
+    { code, findings, verdict, edits },
+    scopes,
+    isTogether ? TOGETHER : ALL_OR_NOTHING,
+    isSplit ? 'last-write' : 'all-writes',
+  );
+  return result.kind === 'edits'
+    ? { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] }
+    : result;
 }
 
-function bareBodyNotes({ project }: Code, findings: HandlerFindings): readonly string[] {
-  return findings.flatMap(({ publish }) => {
-    const body = hasOnlyBody(publish) ? findBareBody(project, publish) : null;
-    return body === null
-      ? []
-      : `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before the relay runs: until then, its gate stays shut for each subscriber that is not marked as idempotent.`;
-  });
-}
-
-interface PlannedScope {
-  readonly events: readonly ScopeEvent[];
+interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {
   readonly needs: TransactionNeeds;
   readonly commitsRounds: boolean;
-  /** The callback that gets an error of the scope. */
-  readonly onError: string | null;
 }
 
 /** A caller that passes its publish in as a callback would change its stage too, without gates of its own. */
-function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void {
+export function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void {
   const isInside = ({ handler, publish, writes, stage }: Finding): boolean =>
     stage === 'legacy' &&
     (handler.file !== subject.file || handler.name !== subject.name) &&
@@ -197,12 +136,19 @@ function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void 
     );
 }
 
-function planScope(state: ScopeState): PlannedScope {
+function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
-  const needs = planTransaction(state);
+  const needs = planTransaction(state, isKept && canCommitSoFar(state));
   checkService(state);
   checkCallers(state);
   const events = planEvents(state, modes);
-  return { events, needs, onError: checkCatches(state), commitsRounds: commitEachRound(state) };
+  const { style } = state.edits.set.open(fileOf(state.span.fn));
+  return {
+    events,
+    needs,
+    onError: checkCatches(state),
+    commitsRounds: commitEachRound(state),
+    renderOptions: (isDecorator) => renderOptions(events, needs, style, isDecorator),
+  };
 }

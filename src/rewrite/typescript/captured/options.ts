@@ -97,15 +97,18 @@ export function renderOptions(
   style: TextStyle,
   isDecorator = false,
 ): string {
+  return `{ ${[...renderEvents(events, style, isDecorator), ...(needs === null ? [] : renderNeeds(needs, style))].join(', ')} }`;
+}
+
+/** Returns the options that every scope has. */
+export function renderEvents(events: readonly ScopeEvent[], style: TextStyle, isDecorator: boolean): readonly string[] {
   const others = events.filter(({ mode }) => mode !== 'awaited');
   const [first] = others;
   const byType = others.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
   const isUniform = events.every(({ mode }) => mode === first?.mode);
-  const fields = [
+  return [
     `stage: ${quoted(style, 'dual-publish')}`,
     `events: ${isDecorator ? '() => ' : ''}[${events.map(({ route }) => route.name).join(', ')}]`,
     ...(first === undefined ? [] : [`send: ${isUniform ? quoted(style, first.mode) : `{ ${byType.join(', ')} }`}`]),
-    ...(needs === null ? [] : renderNeeds(needs, style)),
   ];
-  return `{ ${fields.join(', ')} }`;
 }

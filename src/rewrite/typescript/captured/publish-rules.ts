@@ -47,7 +47,7 @@ export interface Captured {
 
 /** Captures every publish of the span. */
 export function capturePublishes(state: ScopeState): Captured {
-  const { steps, edits, findings, verdict } = state;
+  const { steps, edits, verdict } = state;
   const modes = new Map<PublishStep, SendMode>();
   const deferred = new Set<Step>();
   const publishes = steps.filter(isPublish);
@@ -82,6 +82,20 @@ export function capturePublishes(state: ScopeState): Captured {
   }
   // Of two wraps that start at one offset, the outer one must come first.
   const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || isPlainFunction(step));
+  writeCaptures(state, blocks);
+  if (modes.size > 0) edits.canNoteSend();
+  if (stored[0] !== undefined && modes.size > 0)
+    verdict.refuse(
+      'several-publishes',
+      `The event of ${describe(stored[0].call)} is stored by its handler, and another one here is not. Bring the other handler to dual-publish first.`,
+    );
+  checkFound(state);
+  return { modes: scopeModes, deferred };
+}
+
+/** Wraps the client of each publish, or replaces its block. */
+export function writeCaptures(state: ScopeState, blocks: ReadonlyMap<PublishStep, SendBlock | null>): void {
+  const { edits } = state;
   for (const [step, block] of blocks) {
     const isCall = step.bus === callBusRewriter;
     if (isCall) capturePackagePublish(state, step);
@@ -92,12 +106,11 @@ export function capturePublishes(state: ScopeState): Captured {
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);
   }
-  if (modes.size > 0) edits.canNoteSend();
-  if (stored[0] !== undefined && modes.size > 0)
-    verdict.refuse(
-      'several-publishes',
-      `The event of ${describe(stored[0].call)} is stored by its handler, and another one here is not. Bring the other handler to dual-publish first.`,
-    );
+}
+
+/** Refuses a publish of the scan that the trace has not found as a call on a client. */
+export function checkFound({ steps, findings, verdict }: ScopeState): void {
+  const publishes = steps.filter(isPublish);
   for (const { publish } of findings)
     if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span) || passesThrough(publish, call)))
       verdict.refuse(
@@ -106,7 +119,6 @@ export function capturePublishes(state: ScopeState): Captured {
           ? `The call of '${publish.bus}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`
           : `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
-  return { modes: scopeModes, deferred };
 }
 
 /** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
@@ -119,22 +131,13 @@ function isStoredByHandler({ findings }: ScopeState, step: PublishStep): boolean
   );
 }
 
+/** Checks a publish whose send waits for the end of the scope. */
 function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | null): void {
   const { verdict, steps } = state;
-  const { call, client, bus } = step;
-  const buffer = findBuffer(step);
-  if (buffer !== null)
-    verdict.refuse(
-      'publisher-does-more',
-      `${describe(call)} sends what waits in ${describe(buffer)}. That holds the messages of other requests, which a rollback would discard, while this one's may stay behind unstored. Publish this event without the buffer, or through a function that takes it as plain data and only buffers it.`,
-    );
-  if (bus.isRequest === true) checkRequest(state, step);
+  const { call } = step;
   checkAnnouncedFailure(state, step);
-  if (client.kind === ts.SyntaxKind.SuperKeyword)
-    verdict.refuse('publish-options', `${describe(call)} is made on 'super'. Make the call on a client.`);
   checkCallback(state, step);
-  if (block === null && step.node === call) checkGuard(state, step);
-  noteSecrets(state, step);
+  checkCapturable(state, step, block);
   // A rollback drops what was captured in a callback, and on a joined pool what followed a write of the transaction.
   const [commit] = indexOf(steps).controls.after(step);
   const isDropped = state.code.isJoined && followsWrite(state, step, (write) => isUndoneWith(state, write, step));
@@ -143,6 +146,27 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
       'transaction-shape',
       `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`,
     );
+  if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
+    verdict.notes.add(
+      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox for the relay.`,
+    );
+}
+
+/** Checks that a call shows a message which the relay can send again. */
+export function checkCapturable(state: ScopeState, step: PublishStep, block: SendBlock | null): void {
+  const { verdict } = state;
+  const { call, client, bus } = step;
+  const buffer = findBuffer(step);
+  if (buffer !== null)
+    verdict.refuse(
+      'publisher-does-more',
+      `${describe(call)} sends what waits in ${describe(buffer)}. That holds the messages of other requests, which a rollback would discard, while this one's may stay behind unstored. Publish this event without the buffer, or through a function that takes it as plain data and only buffers it.`,
+    );
+  if (bus.isRequest === true) checkRequest(state, step);
+  if (client.kind === ts.SyntaxKind.SuperKeyword)
+    verdict.refuse('publish-options', `${describe(call)} is made on 'super'. Make the call on a client.`);
+  if (block === null && step.node === call) checkGuard(state, step);
+  noteSecrets(state, step);
   if (
     block !== null &&
     [...block.moved, ...block.statements].some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()))
@@ -153,10 +177,6 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
   if (bus.isFleeting === true)
     verdict.notes.add(
       `${bus.transport} keeps nothing for a subscriber that is not connected: the outbox guarantees the publish, not its receipt.`,
-    );
-  if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
-    verdict.notes.add(
-      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox for the relay.`,
     );
 }
 

@@ -71,6 +71,7 @@ export class ScopeEdits implements SpanEdits {
   constructor(
     private readonly code: Code,
     private readonly verdict: Verdict,
+    private readonly isQuiet = false,
   ) {
     this.set = new EditSet(code.context.workspace);
   }
@@ -112,9 +113,10 @@ export class ScopeEdits implements SpanEdits {
         'publish-in-closure',
         `The scope cannot wait for a listener that ${describe(caller)} also calls. Register an arrow function that calls it.`,
       );
-    this.verdict.notes.add(
-      `The handler now waits for the listener ${describe(body.parent)}. An error that it does not catch rolls the writes back.`,
-    );
+    if (!this.isQuiet)
+      this.verdict.notes.add(
+        `The handler now waits for the listener ${describe(body.parent)}. An error that it does not catch rolls the writes back.`,
+      );
   }
 
   /** Only `emitAsync` returns the promises of the listeners. */
@@ -159,6 +161,17 @@ export class ScopeEdits implements SpanEdits {
     const isAlone = /\n[ \t]*$/.test(text.slice(0, at));
     const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
     this.set.insert(file, at, `await commitSoFar()${end}`);
+    this.needFunction(statement, 'commitSoFar');
+  }
+
+  commitAfter(statement: ts.Node): void {
+    if (!this.isNew(statement, 'commitAfter')) return;
+    const file = fileOf(statement);
+    const { text, style } = this.set.open(file);
+    const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
+    const isAlone = /^[ \t]*\r?\n/.test(text.slice(end));
+    const start = isAlone ? `${style.eol}${indentAt(text, statement.getStart())}` : text[end - 1] === ';' ? ' ' : '; ';
+    this.set.insert(file, end, `${start}await commitSoFar()${isAlone ? style.semicolon : ';'}`);
     this.needFunction(statement, 'commitSoFar');
   }
 

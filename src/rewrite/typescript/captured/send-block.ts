@@ -1,6 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import {
   findIn,
+  hasEffect,
   isAssignment,
   isAsync,
   isFunctionNode,
@@ -47,6 +48,21 @@ export function findSendBlock(state: ScopeState, step: PublishStep): SendBlock |
     place = !isTop && canLift(state, step, place) ? statementOf(place.list.parent) : null;
   }
   return found;
+}
+
+/** Returns a block of nothing but the statement of a publish, or null if that cannot be awaited. */
+export function blockOfCall({ call, frame, client }: PublishStep): SendBlock | null {
+  const statement = statementOf(call)?.statement;
+  if (statement === undefined || !isAsync(frame.fn) || ts.isOptionalChain(call) || ts.isOptionalChain(client))
+    return null;
+  const isAlone =
+    (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement)) &&
+    statement.getText().replace(/^(?:return |await )+|;$/g, '') === call.getText();
+  const canHoist = call.arguments.every((each) => !ts.isSpreadElement(each) && !isFunctionNode(each));
+  const isReturned = ts.isReturnStatement(statement);
+  return isAlone && canHoist && !hasEffect(client) && (!isReturned || frame.parent !== null)
+    ? { moved: [], statements: [statement], isReturned, hasClient: true }
+    : null;
 }
 
 interface Place {

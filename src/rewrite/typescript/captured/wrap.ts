@@ -27,7 +27,6 @@ import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
-import { formatterComments, isLongSpan } from './long-span.js';
 import { onlyLogs } from '../rules/deferral.js';
 import { returnQuestion } from '../../engine/questions/errors.js';
 
@@ -184,9 +183,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, t
   ];
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
-  const isLong = isLongSpan(text.slice(range.start, range.end));
-  const block = isLong ? `{${line}${body.join(line)}${line}}` : toBlock(body.join(line), indent, style);
-  const comments = isLong ? formatterComments(edits.workspace, file).map((each) => each + line) : [];
+  const block = toBlock(body.join(line), indent, style);
   const scope =
     promise === null
       ? `${head}${toCall(`async () => ${block}`)}`
@@ -195,7 +192,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, t
   edits.replace(
     file,
     { start: directives[0]?.pos ?? range.start, end: range.end },
-    `${comments.join('')}${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
+    `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
   );
 }
 

@@ -9,6 +9,7 @@ import { EditSet, linesAround } from '../../../editing/edits.js';
 import { callSite } from '../explicit/handler/handler.js';
 import { finishEdits } from '../../../editing/imports.js';
 import { findExpectation } from '../rules/expected-messages.js';
+import { checkStandIns } from '../quiet/stand-ins.js';
 import { Code } from '../trace/code.js';
 import { rangeOf } from '../trace/trace.js';
 import { iteratedVariables, statementOfPublish, withEmptiedStatements } from './emptied.js';
@@ -31,11 +32,13 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} ${"Pass it with '--force <why>'; the commit will say why."}`);
   checkExpectations(findings, new Code(context));
+  const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
+  if (reasons.length > 0 || questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };
   const stages = findStages(findings, context);
   const result = stages.length > 0 ? toOutboxOnly(stages) : removePublishes(findings, context);
   if (result.kind !== 'edits') return result;
   const { followUps, newFiles } = helpWithTests(findings, context);
-  return { ...result, newFiles, followUps: [...result.followUps, ...followUps] };
+  return { ...result, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
 }
 
 /** From now on a message reaches the broker only after the handler and its callers have gone on. */

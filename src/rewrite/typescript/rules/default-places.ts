@@ -1,8 +1,9 @@
 /** Finds the place of an external call that keeps what the legacy code does, so that the owner need not be asked. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isInside, statementOf } from '../../../editing/ast.js';
+import { callsIn, enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { cannotFollow } from '../trace/branches.js';
+import type { Code } from '../trace/code.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
 import { usesCache } from '../trace/lookups.js';
@@ -24,7 +25,7 @@ import {
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { findPublishBefore } from './after-publish.js';
-import { deferredExpression, findLaterWrite, localsIn } from './deferral.js';
+import { deferredExpression, localsIn } from './deferral.js';
 import { findBlockAround, type GuardedBlock } from './guarded-calls.js';
 import { writesBefore, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
@@ -61,6 +62,17 @@ export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: 
       value: 'inside',
       note: `${describe(step.node)} runs inside the code's own transaction today, and stays there.`,
     };
+  // A handler's call moves only if its owner says so. An inbox has to hold all of its work, so it keeps these defaults.
+  const moved = state.kind === 'subscriber' ? findDefaultMove(state, step, freedom) : null;
+  if (moved !== null) return moved;
+  if (!freedom.canStay || freedom.guarded !== undefined || !isHarmlessRead(state, step)) return null;
+  return {
+    value: 'inside',
+    note: `${describe(step.node)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`,
+  };
+}
+
+function findDefaultMove(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
   const alone: Move = { calls: [step], places: [{ frame: step.frame, node: deferredExpression(state, step) }] };
   const note = freedom.canDeferAlone && freedom.guarded === undefined ? justifyMove(state, alone) : null;
   if (note !== null) return { value: 'after', note };
@@ -76,11 +88,7 @@ export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: 
     });
     if (why !== null) return { value: 'after', note: why, block };
   }
-  if (!freedom.canStay || freedom.guarded !== undefined || !isHarmlessRead(state, step)) return null;
-  return {
-    value: 'inside',
-    note: `${describe(step.node)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`,
-  };
+  return null;
 }
 
 /** True if a call precedes the commit and the sends today, and the scope adds no work whose failure would roll back after it. */
@@ -148,8 +156,8 @@ function justifyMove(state: PlanState, move: Move): string | null {
       ? `${named} clears a cache, so it runs after the commit${reads}. ${OVERTAKING}`
       : null;
   }
-  if (effect === 'notice' && (isContained || canFailLate(state, subject, places[0])))
-    return `${named} is a notice, so it is sent after the commit, in the old order.${isContained ? '' : ' If it fails, the caller still gets the error, but the messages after it are sent.'}`;
+  if (effect === 'notice' && isContained)
+    return `${named} is a notice, so it is sent after the commit, in the old order.`;
   const isOnlyLogged =
     isContained &&
     flows.every(({ reader }, at) => reader !== null || caughtBy[at]?.node.kind === ts.SyntaxKind.CallExpression);
@@ -169,7 +177,7 @@ function isAllSettled(node: ts.Node): boolean {
 }
 
 /** True if a `catch` of the span would get the error of some code. */
-function isHandled(place: Level): boolean {
+export function isHandled(place: Level): boolean {
   const catches = (level: Level): boolean =>
     ancestorsOf(level).some((node) =>
       ts.isTryStatement(node)
@@ -177,15 +185,6 @@ function isHandled(place: Level): boolean {
         : ts.isPropertyAccessExpression(node) && node.name.text === 'catch',
     );
   return levelsOf(place).some((level) => level.frame.kind === 'retry' || catches(level));
-}
-
-/**
- * True if nothing counts on a call having succeeded: no `catch`, no later write, and no redelivery. The edit of a shared
- * helper would also hold for its other callers, which are not judged here.
- */
-function canFailLate({ code, steps, kind }: PlanState, call: ExternalStep, place: Level): boolean {
-  const isShared = levelsOf(place).some(({ frame }) => frame.kind === 'call' && code.callersOf(frame.fn).length > 1);
-  return kind !== 'subscriber' && !isShared && !isHandled(place) && findLaterWrite(steps, call) === undefined;
 }
 
 /** True if the span goes on to read a cache that some calls change, and would then get the old entry. */
@@ -238,10 +237,38 @@ function changedBy(node: ts.Node): ts.Node | null {
     : null;
 }
 
+/** Returns the argument whose object a function of the project changes, or null. */
+function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
+  if (!ts.isCallExpression(node)) return null;
+  const changes = (fn: ts.Node, at: number): boolean => {
+    const name = isFunctionNode(fn) ? fn.parameters[at]?.name.getText() : undefined;
+    return name !== undefined && findIn(fn, (each) => changesObject(each, name)) !== undefined;
+  };
+  return node.arguments.find((_, at) => calledBy(code, node).some((fn) => changes(fn, at))) ?? null;
+}
+
+function changesObject(node: ts.Node, name: string): boolean {
+  return /^[\w$]*/.exec(changedBy(node)?.getText() ?? '')?.[0] === name;
+}
+
+/** True if an argument is a variable of the module that some function changes. Other requests may do that before the commit. */
+function readsModuleState(root: ts.Node): boolean {
+  const isChanged = (name: ts.Identifier): boolean => {
+    const variable = findVariable(name, name.text);
+    const changes = (each: ts.Node): boolean =>
+      !ts.isCallExpression(each) && enclosingFunction(each) !== null && changesObject(each, name.text);
+    return (
+      variable !== null && enclosingFunction(variable) === null && findIn(root.getSourceFile(), changes) !== undefined
+    );
+  };
+  return callsIn(root).some((call) => call.arguments.flatMap(identifiersIn).some(isChanged));
+}
+
 /** True if code that waits for the commit would by then see other values, types or another async context. */
 export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
   return (
     losesNarrowing(code, place.node) ||
+    readsModuleState(place.node) ||
     levelsOf(place).some((level) => {
       const { frame, node } = level;
       if (
@@ -254,7 +281,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
       const given = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
       const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
       const changes = (each: ts.Node): boolean => {
-        const target = changedBy(each)?.getText() ?? '';
+        const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
         if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
         // A variable of a loop is a new one in the next round.
         return given.some(

@@ -9,6 +9,7 @@ import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
 import { seesOtherValues } from './default-places.js';
 import { readsChangingVariable } from './deferral.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
+import type { Change } from './state-sites.js';
 import { assignmentsOf, outlineOf } from '../../../editing/outline.js';
 import { cacheEntryQuestion, evictionQuestion } from '../../engine/questions/calls.js';
 
@@ -33,6 +34,14 @@ export function checkEvictions(state: PlanState): void {
     else if (state.verdict.assume(question, 'after', note) === 'after')
       state.edits.deferBlock?.([statement], 'awaited');
   }
+}
+
+/** Returns what clears a cache in memory after a write, or remembers a written row there. */
+export function findCacheChanges(state: PlanState): readonly Change[] {
+  const evictions = [...findEvictions(state)]
+    .filter(([node]) => findFillers(state.code, node).length > 0 || looksLikeCache(node))
+    .map(([node, calls]) => ({ node, calls }));
+  return [...evictions, ...findRemembered(state).map((node) => ({ node, calls: [] }))];
 }
 
 /** Returns what clears shared state after the first write, each with the calls that lead to it. */
@@ -92,6 +101,12 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
 
 /** In `if (!ids[name]) ids[name] = await insert(name)`, the entry outlasts a rollback of its row. */
 function checkRemembered(state: PlanState): void {
+  const [entry] = findRemembered(state);
+  if (entry === undefined) return;
+  state.verdict.decide({ id: handlerQuestionId(state, 'cache'), ...cacheEntryQuestion(describe(entry)) });
+}
+
+function findRemembered(state: PlanState): readonly ts.Node[] {
   const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
     if (node.end < write.end) return false;
     const target = node.left.getText();
@@ -108,7 +123,7 @@ function checkRemembered(state: PlanState): void {
         findIn(enclosingFunction(node) ?? node, tests) !== undefined)
     );
   };
-  const [entry] = state.steps
+  return state.steps
     .filter(isWrite)
     .flatMap(levelsOf)
     .flatMap(({ frame, node }) =>
@@ -116,6 +131,4 @@ function checkRemembered(state: PlanState): void {
         (root) => assignmentsOf(root).find((each) => remembers(each, node)) ?? [],
       ),
     );
-  if (entry === undefined) return;
-  state.verdict.decide({ id: handlerQuestionId(state, 'cache'), ...cacheEntryQuestion(describe(entry)) });
 }

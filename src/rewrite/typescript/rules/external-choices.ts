@@ -4,6 +4,9 @@ import { ts } from '../../../core/typescript.js';
 import { flowOf } from '../trace/flow.js';
 import { useOf } from '../trace/uses.js';
 import { identifiersIn } from '../../../editing/scope.js';
+import { cannotFollow } from '../trace/branches.js';
+import { indexOf } from '../trace/step-index.js';
+import { isHandled, seesOtherValues } from './default-places.js';
 import { usesCache } from '../trace/lookups.js';
 import type { PlanState } from './plan-state.js';
 import { describe, type ExternalStep, type Step } from '../trace/trace.js';
@@ -27,7 +30,8 @@ export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent
 }
 
 /** The source does not show whether a call fills in an object that it is given. */
-export function afterChoice({ node, frame }: ExternalStep): Choice {
+export function afterChoice(state: PlanState, step: ExternalStep): Choice {
+  const { node, frame } = step;
   const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
   const shared = identifiersIn(frame.fn).find(
     ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
@@ -38,14 +42,30 @@ export function afterChoice({ node, frame }: ExternalStep): Choice {
       : ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
   const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
   const order = isOvertaken ? ' Its function no longer waits for it, so a later send can overtake it.' : '';
-  return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order };
+  return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order + describeDifferences(state, step, late !== '') };
+}
+
+/** Says how the code can tell that a call has moved. */
+function describeDifferences(state: PlanState, step: ExternalStep, hasNamedArgument: boolean): string {
+  const { externals, publishes } = indexOf(state.steps);
+  const follows = (other: Step): boolean => !cannotFollow(step, other);
+  const overtaking = externals.after(step).find(follows);
+  const stopsSends = !flowOf(step, true).isUnawaited && !isHandled(step) && publishes.after(step).some(follows);
+  return [
+    !hasNamedArgument && seesOtherValues(state, step)
+      ? ' It reads its arguments only then, and they may have changed.'
+      : '',
+    isHandled(step) ? " The 'catch' around it no longer gets its error." : '',
+    overtaking === undefined ? '' : ` ${describe(overtaking.node)} runs before it, unless that moves too.`,
+    stopsSends ? ' If it fails, the messages after it are still sent.' : '',
+  ].join('');
 }
 
 /** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
-export function afterWriteChoice(call: ExternalStep, { node }: Step): Choice {
+export function afterWriteChoice(state: PlanState, call: ExternalStep, { node }: Step): Choice {
   return {
     ...AFTER_COMMIT,
-    text: `${afterChoice(call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
+    text: `${afterChoice(state, call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
   };
 }
 

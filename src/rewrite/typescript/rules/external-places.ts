@@ -120,10 +120,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     const boundary = mustDefer ? null : findBoundary(state, step, block, lookups);
     const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     const [first, ...rest] = [
-      ...(canDefer && dependent === undefined ? [afterChoice(step)] : []),
+      ...(canDefer && dependent === undefined ? [afterChoice(state, step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST]),
-      ...(canDefer && dependent !== undefined ? [afterWriteChoice(step, dependent)] : []),
+      ...(canDefer && dependent !== undefined ? [afterWriteChoice(state, step, dependent)] : []),
     ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
@@ -175,13 +175,13 @@ function misfitMessage({ node, role }: ExternalStep): string {
 
 /** Refuses a lock that is released before the commit. Returns the external calls that record progress, which must wait for it. */
 function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMap<Step, ts.Node> {
-  const { release, marks, markingCalls } = findSharedChanges(
+  const { releases, marks, markingCalls } = findSharedChanges(
     code,
     span.statements,
     new Set(steps.filter(isWrite).map(({ node }) => node)),
     backgroundCalls(steps),
   );
-  if (release !== null) verdict.refuse('lock-in-span', releaseMessage(release));
+  if (releases[0] !== undefined) verdict.refuse('lock-in-span', releaseMessage(releases[0].node));
   const found = new Map<Step, ts.Node>();
   for (const mark of [...marks, ...markingCalls]) {
     const { node, calls } = mark;

@@ -7,11 +7,22 @@ import type { OrmRewriter } from '../stacks/seams.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
 import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
-import { describe, fileOf, isQuery, levelsOf, rangeOf, type ExternalStep, type Step } from '../trace/trace.js';
+import {
+  describe,
+  fileOf,
+  isPublish,
+  isQuery,
+  levelsOf,
+  rangeOf,
+  sharesLoop,
+  type ExternalStep,
+  type QueryStep,
+  type Step,
+} from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { narrowHooks } from './hook-owners.js';
 import { findLookups, usesCache } from '../trace/lookups.js';
-import { mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { isOnOwnData, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { useOf } from '../trace/uses.js';
 import { seesOtherValues } from './default-places.js';
 import { modeOf } from './deferral.js';
@@ -76,6 +87,28 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const [afterCommit] = code.isJoined ? findCommitHooks(code, null) : [];
   if (afterCommit !== undefined)
     askAboutHook(state, afterCommit, "follows a transaction of the code's own, which now ends before the real commit");
+}
+
+/**
+ * Returns what others can observe of the hooks of a span's writes, and that the legacy code ran after a commit. A hook before the
+ * first write runs outside any transaction, and TypeORM's `save` holds its own around its hooks.
+ */
+export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[]): readonly ts.Node[] {
+  const { code, steps } = state;
+  const [first] = writes;
+  if (first === undefined) return [];
+  const isAlone = writes.length === 1 && !sharesLoop(first, first);
+  const isHeld = first.orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(first.node.getText());
+  const followsCommit = (hook: FunctionNode): boolean =>
+    !isAlone || (!isHeld && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
+  const effects = narrowHooks(state, findHooks(state, first.orm), hookNames)
+    .filter(followsCommit)
+    .flatMap((hook) => stepsOf(code, hook))
+    .filter((step) => isPublish(step) || (step.kind === 'external' && !isOnOwnData(code, step)))
+    .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
+  const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
+  const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
+  return [...effects.map(({ node }) => node), ...commitHooks];
 }
 
 function isCommitHook(node: ts.Node): boolean {

@@ -17,9 +17,14 @@ const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a repl
 
 /** Checks what a transaction of MongoDB changes for the writes of a span. */
 export function checkMongodb(state: PlanState): void {
-  const { code, steps, verdict } = state;
   // Then the writes are in a transaction already.
   if (state.span.isInTransaction === true) return;
+  checkReplicaSet(state);
+  checkCollections(state);
+  checkConflicts(state);
+}
+
+export function checkReplicaSet({ code, verdict }: PlanState): void {
   const { name } = code.context.service;
   if (hasReplicaSet(code, null)) verdict.notes.add(TRANSACTION);
   else
@@ -30,8 +35,15 @@ export function checkMongodb(state: PlanState): void {
       },
       `the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
     );
+}
+
+export function checkCollections(state: PlanState): void {
+  for (const write of state.steps.filter(isWrite)) checkCollection(state, write);
+}
+
+function checkConflicts(state: PlanState): void {
+  const { code, steps, verdict } = state;
   const writes = steps.filter(isWrite);
-  for (const write of writes) checkCollection(state, write);
   const update = writes.find((write) => !isInsert(code, write));
   // A joined client repeats the first statement by itself, and all of them where that is safe.
   const isRepeated =

@@ -81,6 +81,22 @@ export function enlistQueries(state: PlanState): boolean {
   return false;
 }
 
+/** Checks that the queries of a span can share one connection, and that its transactions keep their meaning there. */
+export function checkMembership(state: PlanState): void {
+  const queries = state.steps.filter(isQuery).filter((step) => isRelevant(state, step));
+  for (const step of queries) checkHandle(state, step, false);
+  checkNested(
+    state,
+    queries.filter((step) => step.action === 'transaction' && flowOf(step, true).swallowers.length > 0),
+  );
+  checkCovered(state);
+  checkCommit(state);
+  const isNestable = state.code.context.service.database !== 'mongodb';
+  const held = queries.find((step) => step.locksTable === true || (step.action === 'transaction' && !isNestable));
+  if (held !== undefined)
+    state.verdict.refuse('query-unsupported', `${describe(held.node)} cannot run inside the scope's transaction.`);
+}
+
 /** A scope cannot hold back the commit of a transaction that began before it, so a later message would not be stored. */
 function checkCommit(state: PlanState): void {
   const isBoundary = ({ action, node }: QueryStep): boolean =>

@@ -34,29 +34,45 @@ import { isTypeormTooOld, oldestTypeorm } from '../../../generate/code/old-typeo
 import { hasTableCode } from '../../../generate/code/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
-/** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
+/** Checks the database of a span that is one transaction, and that nothing joins its queries unseen. */
 export function checkService(given: PlanState): void {
+  const found = checkDatabase(given);
+  if (found === null) return;
+  const { state, orm } = found;
+  checkHooks(state, orm);
+  if (!state.code.isJoined) checkValidators(state);
+  if (state.code.context.service.database === 'mongodb') checkMongodb(state);
+}
+
+/** The library that makes the pool also has its settings, models and hooks. */
+export function withPoolLibrary(state: PlanState): PlanState {
+  const { workspace, service } = state.code.context;
+  return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
+}
+
+/** Checks that all queries of the span go to the one database that holds the outbox. Returns their ORM, or null if there is none. */
+export function checkDatabase(given: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
   checkForeignScopes(given);
   checkRunners(given);
   checkTenants(given);
   checkReplicas(given);
   checkIndirectWrites(given);
-  // The library that makes the pool also has its settings, models and hooks.
-  const isShared = sharedPoolOf(given.code.context.workspace, given.code.context.service) !== null;
-  const state = isShared ? { ...given, code: given.code.withLibraries() } : given;
+  const state = withPoolLibrary(given);
   const { code, steps, verdict } = state;
   const { service } = code.context;
   const queries = steps.filter(isQuery);
   const own = ormRewriters.find(({ id }) => id === service.orm);
   const ormOf = (step: QueryStep): OrmRewriter | undefined => (isBelowMongoose(state, step) ? own : step.orm);
   const [orm = state.kind === 'subscriber' ? own : undefined] = steps.filter(isWrite).map(ormOf);
-  if (orm === undefined) return;
+  if (orm === undefined) return null;
   const foreign = queries.find((step) => ormOf(step) !== own && state.edits.isEnlisted(step));
-  if (foreign !== undefined)
-    return verdict.refuse(
+  if (foreign !== undefined) {
+    verdict.refuse(
       'several-data-sources',
       `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
     );
+    return null;
+  }
   const limited =
     service.database === 'mongodb'
       ? undefined
@@ -92,9 +108,7 @@ export function checkService(given: PlanState): void {
   const enlisted = queries.filter((step) => state.edits.isEnlisted(step));
   checkConnections(state, orm, enlisted);
   checkClients(state, orm, enlisted);
-  checkHooks(state, orm);
-  if (!code.isJoined) checkValidators(state);
-  if (service.database === 'mongodb') checkMongodb(state);
+  return { state, orm };
 }
 
 /** An inbox has to be given a model or a connection of Mongoose itself. */

@@ -17,8 +17,8 @@ import {
 } from './state-sites.js';
 
 export interface SharedChanges {
-  /** The first release of a lock. */
-  readonly release: ts.Node | null;
+  /** The releases of locks. */
+  readonly releases: readonly Change[];
   /** Records of progress, which a retry would believe although the write was rolled back. */
   readonly marks: readonly Change[];
   /** Calls whose names say the same. They matter only if they leave the process. */
@@ -35,13 +35,13 @@ export function findSharedChanges(
   deferred: readonly ts.Node[] = [],
 ): SharedChanges {
   const [first] = roots;
-  if (first === undefined) return { release: null, marks: [], markingCalls: [] };
+  if (first === undefined) return { releases: [], marks: [], markingCalls: [] };
   const reader = new EventReader(code, writes, deferred);
   const host = enclosingFunction(first);
   const isShared = (event: Event): boolean =>
     event.kind !== 'access' || event.access.owner === null || event.access.owner !== host;
   const seen = reader.read(nodesBefore(first)).flatMap((event) => (event.kind === 'access' ? [event.access] : []));
-  const [marks, markingCalls]: [Change[], Change[]] = [[], []];
+  const [releases, marks, markingCalls]: [Change[], Change[], Change[]] = [[], [], []];
   /** What was done before the latest write. Null before the first. */
   let guarding: readonly StateAccess[] | null = null;
   for (const event of reader.read(roots).filter(isShared)) {
@@ -49,10 +49,10 @@ export function findSharedChanges(
     if (event.kind === 'access') seen.push(event.access);
     if (event.kind === 'write' || guarding === null) continue;
     const kind = event.kind === 'access' ? roleOf(event.access, guarding) : event.kind;
-    if (kind === 'release') return { release: event.node, marks, markingCalls };
+    if (kind === 'release') releases.push(event);
     if (kind === 'mark') (event.kind === 'access' ? marks : markingCalls).push(event);
   }
-  return { release: null, marks, markingCalls };
+  return { releases, marks, markingCalls };
 }
 
 /** What an access after a write means, given those before that write. */

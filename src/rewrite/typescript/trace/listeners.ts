@@ -24,7 +24,7 @@ export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
  */
 export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | null {
   if (
-    kind !== 'call' ||
+    (kind !== 'call' && kind !== 'awaited-listener') ||
     site === null ||
     !['emit', 'emitAsync'].some((method) => isOfEventEmitter2(code, site, method))
   )

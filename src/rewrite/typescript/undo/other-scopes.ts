@@ -57,13 +57,13 @@ export function placesOfNotedSends(
   });
 }
 
-function workOf(scope: ts.Node): readonly FunctionNode[] {
+export function workOf(scope: ts.Node): readonly FunctionNode[] {
   const nodes: readonly ts.Node[] = ts.isCallExpression(scope) ? scope.arguments : [scope];
   return nodes.filter(isFunctionNode);
 }
 
 /** Returns the calls that open a scope, and the methods whose decorator does. */
-function findScopes(workspace: Workspace): readonly ts.Node[] {
+export function findScopes(workspace: Workspace): readonly ts.Node[] {
   const project = projectOf(workspace);
   const scopes: ts.Node[] = [];
   for (const file of new Set(
@@ -80,7 +80,7 @@ function findScopes(workspace: Workspace): readonly ts.Node[] {
 }
 
 /** The tracer follows listeners and callbacks; the call graph adds functions that only defer a call. */
-function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlySet<ts.Node> {
+export function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlySet<ts.Node> {
   const code = new Code(context);
   const { body } = callback;
   if (body === undefined) return new Set();

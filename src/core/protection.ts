@@ -1,0 +1,15 @@
+import type { Protection } from './outcome.js';
+
+const WORST_FIRST: readonly Protection[] = ['gap', 'last-write', 'all-writes'];
+
+/** Returns the weakest of some protections, or undefined if none is set. */
+export function weakestOf(protections: readonly (Protection | undefined)[]): Protection | undefined {
+  return WORST_FIRST.find((each) => protections.includes(each));
+}
+
+/** What a crash can leave, for reports. */
+export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
+  'all-writes': 'a crash leaves all writes with their event, or none',
+  'last-write': 'a crash after the last write still delivers the event',
+  gap: 'a crash between the last write and the publish still loses the event',
+};

@@ -1,0 +1,102 @@
+/** Turns the planned scopes of a handler into the result of its rewrite. */
+import type { CodemodResult, Protection } from '../../../core/outcome.js';
+import { findCodeFile } from '../../../generate/code/language.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import type { Verdict } from '../../engine/verdict.js';
+import type { Finding } from '../../../core/finding.js';
+import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
+import { unseenFieldNotes } from '../rules/unseen-fields.js';
+import type { Code } from '../trace/code.js';
+import { describe } from '../trace/trace.js';
+import { checkOutbox } from '../rules/service-rules.js';
+import type { StatementSpan } from '../trace/span.js';
+import type { ExpressionSpan } from '../trace/sync-span.js';
+import { canDecorate, decorate } from './decorate.js';
+import type { ScopeEvent } from './routes.js';
+import type { ScopeState } from './scope-edits.js';
+import { renderSnippet } from './snippet.js';
+import { withTrailingReturn } from './trailing-return.js';
+import { wrapSpan } from './wrap.js';
+
+export interface FinishedScope {
+  readonly state: ScopeState;
+  readonly span: StatementSpan | ExpressionSpan;
+  readonly events: readonly ScopeEvent[];
+  /** The callback that gets an error of the scope. */
+  readonly onError: string | null;
+  /** Returns the first argument of `withOutbox`, or of its decorator. */
+  readonly renderOptions: (isDecorator: boolean) => string;
+}
+
+type Rewrite = Pick<ScopeState, 'code' | 'verdict' | 'edits'> & { readonly findings: HandlerFindings };
+
+export function refuseSpan([{ handler }]: HandlerFindings, verdict: Verdict): void {
+  verdict.refuse(
+    'publish-not-found',
+    `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
+  );
+}
+
+/** `summary` is the first thing that the owner is told. */
+export function finishScopes(
+  { code, findings, verdict, edits }: Rewrite,
+  scopes: readonly FinishedScope[],
+  summary: string,
+  protection: Protection,
+): CodemodResult {
+  const { context } = code;
+  const placed = scopes.map((scope) => {
+    const { state, span, events, onError } = scope;
+    const isDecorated = state.kind === 'handler' && onError === null && 'list' in span && canDecorate(code, span);
+    edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
+    edits.loadForLibraries(span.fn, state.steps);
+    for (const event of events) edits.needRoute(span.fn, event);
+    return { ...scope, isDecorated };
+  });
+  if (verdict.reasons.length === 0) checkOutbox(context, verdict);
+  const { reasons, questions, answered: answers } = verdict;
+  if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: renderSnippet(findings, context) };
+  if (questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null, protection, answers };
+  const routes = new Map(
+    scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
+  );
+  if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
+    verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
+  for (const { span, renderOptions, onError, isDecorated } of placed) {
+    const options = renderOptions(isDecorated);
+    if (isDecorated) decorate(edits.set, span.fn, options);
+    else
+      wrapSpan(
+        edits.set,
+        'list' in span && onError === null ? withTrailingReturn(span) : span,
+        (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
+      );
+  }
+  return {
+    kind: 'edits',
+    edits: edits.finish(),
+    newFiles: [...routes.values(), ...edits.supportFiles()],
+    followUps: [summary, ...verdict.notes],
+    answers,
+    protection,
+  };
+}
+
+export const GAINS_ID =
+  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
+
+/** Returns what the owner has to know about messages whose id goes into their body. */
+export function bodyIdNotes(code: Code, [first, ...rest]: readonly Finding[]): readonly string[] {
+  if (first === undefined) return [];
+  const bare = [first, ...rest].flatMap(
+    ({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || [],
+  );
+  return [
+    GAINS_ID,
+    ...unseenFieldNotes(code, [first, ...rest]),
+    ...bare.map(
+      (body) =>
+        `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before the relay runs: until then, its gate stays shut for each subscriber that is not marked as idempotent.`,
+    ),
+  ];
+}

@@ -1,0 +1,122 @@
+/** Writes the captures of a quiet scope, and returns its options. */
+import type { Protection } from '../../../core/outcome.js';
+import { quoted } from '../../../editing/style.js';
+import { skippedCatchQuestion } from '../../engine/questions/errors.js';
+import { renderEvents } from '../captured/options.js';
+import { checkCapturable, checkFound, writeCaptures } from '../captured/publish-rules.js';
+import { checkResult } from '../captured/result-rules.js';
+import { planEvents, planRoutes, type ScopeEvent } from '../captured/routes.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { checkCallback } from '../captured/send-callbacks.js';
+import { separateModes } from '../captured/send-modes.js';
+import { checkExpectations } from '../rules/after-publish.js';
+import { askAboutResponse } from '../rules/catch-rules.js';
+import { defer, isDeferrable } from '../rules/deferral.js';
+import { handlerQuestionId } from '../rules/plan-state.js';
+import { flowOf } from '../trace/flow.js';
+import { isPlainFunction } from '../trace/package-publish.js';
+import { describe, fileOf, isUnder, type Step } from '../trace/trace.js';
+import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import type { Draft } from './draft.js';
+import type { Send } from './sends.js';
+import { findCompensation } from './withdraw.js';
+
+export interface QuietScope {
+  readonly events: readonly ScopeEvent[];
+  renderOptions(isDecorator: boolean): string;
+}
+
+export function writeScope(state: ScopeState, draft: Draft, protection: Protection): QuietScope {
+  const { edits, verdict, span } = state;
+  const { sends, commits, isInOuterTransaction } = draft;
+  for (const { node } of commits.places) edits.commitBefore(node);
+  for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
+  for (const step of commits.stuck) placeAfterSend(state, step);
+  for (const send of sends) checkSend(state, send);
+  if (sends.some((send) => send.isInTransaction)) checkExpectations(state);
+  const named = sends.filter(({ isScoped }) => !isScoped);
+  // A send in its place needs no mode: the code gets the real error.
+  const usual = named.find(getsStandIn)?.mode ?? 'awaited';
+  const blocks = new Map(sends.map(({ step, block }) => [step, block]));
+  const modes = separateModes(
+    state,
+    new Map(named.map((send) => [send.step, getsStandIn(send) ? send.mode : usual])),
+    (step) => blocks.get(step) !== null || isPlainFunction(step),
+  );
+  writeCaptures(state, blocks);
+  checkFound(state);
+  const events = planEvents(state, modes);
+  const deferred = planRoutes(state, [...modes.keys()])
+    .filter(({ steps }) => sends.some(({ step, isDeferred }) => isDeferred && steps.includes(step)))
+    .map(({ route }) => route.type);
+  const compensation = findCompensation(state, sends);
+  if (compensation !== null)
+    verdict.notes.add(
+      `If a send fails, ${describe(compensation)} may undo or repeat the work. The message is then withdrawn from the outbox, and not delivered later.`,
+    );
+  const { style } = edits.set.open(fileOf(span.fn));
+  const hasQueries = state.steps.some(
+    (step) =>
+      step.kind !== 'publish' &&
+      step.kind !== 'await' &&
+      step.kind !== 'throw' &&
+      !sends.some(({ parts }) => parts.has(step)),
+  );
+  const types =
+    deferred.length === events.length ? 'true' : `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
+  const fields = [
+    'quiet: true',
+    ...(protection === 'all-writes' ? [] : [`protection: ${quoted(style, protection)}`]),
+    ...(commits.holds === 'all' || (commits.holds === 'none' && !hasQueries)
+      ? []
+      : [`holds: ${quoted(style, commits.holds)}`]),
+    ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
+    ...(compensation === null ? [] : ['withdraw: true']),
+    ...(isInOuterTransaction ? ['inTransaction: true'] : []),
+  ];
+  return {
+    events,
+    renderOptions: (isDecorator) => `{ ${[...renderEvents(events, style, isDecorator), ...fields].join(', ')} }`,
+  };
+}
+
+function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): boolean {
+  return isDeferred || isSynchronous || isInTransaction;
+}
+
+function checkSend(state: ScopeState, send: Send): void {
+  const { edits, verdict } = state;
+  const { step, flow, block } = send;
+  checkCapturable(state, step, block);
+  if (send.lostWork === null) for (const work of send.lateWork) edits.wrap(work.callback ?? work.node, 'waitFor');
+  if (send.isDeferred || !getsStandIn(send)) return;
+  checkResult(state, step, flow, block !== null);
+  if (!send.isInTransaction) return checkCatch(state, send);
+  checkCallback(state, step);
+  askAboutResponse(state, step);
+  verdict.notes.add(
+    `${describe(step.call)} is inside a transaction, and its message now follows the commit. A failed send no longer rolls that transaction back: the message stays in the outbox.`,
+  );
+}
+
+/** The send of a synchronous client follows the commit, so a `catch` inside the scope does not get its error. */
+function checkCatch(state: ScopeState, { step, flow, flushAfter }: Send): void {
+  const skipped = catchesAround(step).find((each) => !passesOn(each));
+  if (skipped === undefined || isLogOnly(skipped) || flushAfter !== null) return;
+  if (flow.isUnawaited && !flow.detached.every((work) => isUnder(skipped, work))) return;
+  const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
+  state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(skipped.node)) });
+}
+
+/**
+ * Code that is not async cannot wait for a send, and does not today either. Only closing the client and acknowledging a message
+ * count on the order of the calls.
+ */
+function placeAfterSend(state: ScopeState, step: Step): void {
+  if (step.kind !== 'external' || !/^(?:broker|timer|answer|queue)$/.test(step.role)) return;
+  if (isDeferrable(step)) return defer(state, step, flowOf(step, true));
+  state.verdict.refuse(
+    'external-await',
+    `${describe(step.node)} would overtake the send, and no 'await' fits before it. Make its function async.`,
+  );
+}

@@ -1,0 +1,70 @@
+/** What code does with the error of a send. */
+import { ts } from '../../../core/typescript.js';
+import { findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
+import { onlyLogs } from '../rules/deferral.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
+import { ancestorsOf, levelsOf, type Level } from '../trace/trace.js';
+
+/** Code that gets an error: the `catch` of a `try`, or a callback of a promise. */
+export interface Catch extends Level {
+  /** The `try` statement, or the call of `catch` or `then`. */
+  readonly node: ts.Node;
+  /** The block or the callback that runs. */
+  readonly body: ts.Node;
+}
+
+/** Returns the catches around a step, innermost first. */
+export function catchesAround(step: Level): readonly Catch[] {
+  return levelsOf(step).flatMap(catchesAt);
+}
+
+export function catchesAt(level: Level): readonly Catch[] {
+  return ancestorsOf(level).flatMap((node) => {
+    const body = ts.isTryStatement(node)
+      ? isInside(level.node, node.tryBlock) && node.catchClause?.block
+      : ts.isCallExpression(node) && isInside(level.node, node.expression) && rejectionCallbackOf(node);
+    return body === false || body === undefined ? [] : { frame: level.frame, node, body };
+  });
+}
+
+function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
+  const given = { catch: call.arguments[0], then: call.arguments[1] }[methodOf(call)];
+  return given === undefined ? undefined : unwrap(given);
+}
+
+function statementsOf({ body }: Catch): readonly ts.Node[] {
+  const inner = isFunctionNode(body) ? (body.body ?? body) : body;
+  return ts.isBlock(inner) ? inner.statements : [inner];
+}
+
+/** True for `catch (error) { log(error); }`, also with a bare `return` at its end. */
+export function isLogOnly(each: Catch): boolean {
+  if (/^(?:console|\w*[lL]ogger)\.\w+$|^noop$/.test(each.body.getText())) return true;
+  const isBareReturn = (node: ts.Node): boolean => ts.isReturnStatement(node) && node.expression === undefined;
+  return statementsOf(each).every((node) => isLog(node) || (each.frame.parent !== null && isBareReturn(node)));
+}
+
+/** True for `catch (error) { log(error); throw error; }`. */
+export function passesOn(each: Catch): boolean {
+  const statements = statementsOf(each);
+  const last = statements.at(-1);
+  const { body } = each;
+  const error = ts.isCatchClause(body.parent)
+    ? body.parent.variableDeclaration
+    : isFunctionNode(body) && body.parameters[0];
+  return (
+    last !== undefined &&
+    ts.isThrowStatement(last) &&
+    last.expression.getText() === (error ? error.name.getText() : null) &&
+    statements.slice(0, -1).every(isLog)
+  );
+}
+
+/** Also true for a declaration that only prepares a log line, such as `const text = error.message;`. */
+export function isLog(node: ts.Node): boolean {
+  if (!ts.isVariableStatement(node)) return onlyLogs(node);
+  const acts = (each: ts.Node): boolean =>
+    ts.isAwaitExpression(each) ||
+    (ts.isCallExpression(each) && !isLogging(each) && !/^(?:String|JSON\.stringify)$/.test(each.expression.getText()));
+  return findIn(node, acts) === undefined;
+}

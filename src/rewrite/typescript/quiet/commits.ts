@@ -1,0 +1,162 @@
+/** Decides where a quiet scope commits, so that no outside call runs while its transaction is open. */
+import { ts } from '../../../core/typescript.js';
+import { findIn } from '../../../editing/ast.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { isUndoneWith } from '../rules/query-rules.js';
+import { flowOf } from '../trace/flow.js';
+import { useOf } from '../trace/uses.js';
+import { calledBy } from '../trace/origins.js';
+import { indexOf } from '../trace/step-index.js';
+import { isQuery, isUnder, type ExternalStep, type Level, type QueryStep, type Step } from '../trace/trace.js';
+import { findPlace } from './commit-places.js';
+import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
+import { isObservable } from './outside.js';
+import { isAwaitedBy, type Send } from './sends.js';
+
+/** The writes that a scope takes into a transaction. The others commit by themselves, as they did. */
+export type Holds = 'all' | 'until-send' | 'none';
+
+export interface Commits {
+  readonly holds: Holds;
+  /** The writes that it holds and that the code waits for. */
+  readonly writes: readonly QueryStep[];
+  /** The steps that must find the earlier writes committed. */
+  readonly barriers: readonly Step[];
+  /** The statements that get `await commitSoFar()` before them. */
+  readonly places: readonly Level[];
+  /** The barriers before which no commit fits. */
+  readonly stuck: readonly Step[];
+}
+
+/** A commit: where it stands, and the step whose place in the trace it has. */
+interface Closer {
+  readonly level: Level;
+  readonly step: Step;
+}
+
+export function planCommits(state: PlanState, sends: readonly Send[], holdsWrites: boolean): Commits {
+  const { steps } = state;
+  const { holds, writes } = chooseWrites(state, sends, holdsWrites);
+  const barriers: Step[] = [];
+  const places: Closer[] = [];
+  const stuck: Step[] = [];
+  for (const step of steps.filter((each) => isBarrier(state, sends, each))) {
+    // A send that the code does not wait for is still under way, and a deferred one has not begun.
+    const pending = sends.filter(
+      (send) => !isAwaitedBy(send, step) && send.lateWork.length === 0 && send.lostWork === null,
+    );
+    const earlier = [...writes, ...(isQuery(step) ? [] : pending.map((send) => send.step))].filter(
+      (each) => mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
+    );
+    if (earlier.length === 0) continue;
+    barriers.push(step);
+    const closers = [
+      ...places,
+      ...sends
+        .filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step))
+        .map(({ step }) => ({ level: step, step })),
+    ];
+    const open = earlier.filter((each) => !closers.some((closer) => closes(state, closer, each, step)));
+    // The run time commits before a transaction of the code's own.
+    if (open.length === 0 || isQuery(step)) continue;
+    const level = findPlace(state, step, open);
+    if (level === undefined) stuck.push(step);
+    else places.push({ level, step });
+  }
+  return { holds, writes, barriers, stuck, places: places.map(({ level }) => level) };
+}
+
+/** A write that follows the last message has nothing to commit with. */
+function chooseWrites(
+  state: PlanState,
+  sends: readonly Send[],
+  holdsWrites: boolean,
+): Pick<Commits, 'holds' | 'writes'> {
+  const { steps } = state;
+  // No code can count on a write that nothing waits for.
+  const all = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
+  if (!holdsWrites) return { holds: 'none', writes: [] };
+  const follows = (write: Step): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
+  const leads = (write: Step): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
+  const trailing = all.filter(follows);
+  if (trailing.length === 0 || trailing.some(leads) || sends.some((send) => send.isInTransaction))
+    return { holds: 'all', writes: all };
+  const isAfterSend = (write: Step): boolean =>
+    sends.some(({ step }) => precedes(steps, step, write) && isPassedFirst(state, { level: step, step }, write));
+  return { holds: 'until-send', writes: all.filter((write) => !isAfterSend(write)) };
+}
+
+/** A query that is built up in a variable has a second step, where it is awaited. */
+function isAwaited(steps: readonly Step[], write: QueryStep, sends: readonly Send[]): boolean {
+  const { detached, lost, isUnawaited } = flowOf(write, true);
+  if (!isUnawaited) return true;
+  if (write.isLazy && !useOf(write.node).isStarted && useOf(write.node).kind !== 'awaited')
+    return indexOf(steps)
+      .queries.after(write)
+      .some((each) => each.enlistment === 'pool' && !flowOf(each, true).isUnawaited);
+  // Work that runs by itself still waits for its own write before it publishes.
+  const isAround = (work: Level): boolean => work.node !== write.node && sends.some(({ step }) => isUnder(step, work));
+  return lost === null && detached.length > 0 && detached.every(isAround);
+}
+
+function isFlushedBefore({ flushAfter }: Send, step: Step): boolean {
+  return flushAfter !== null && !isUnder(step, flushAfter);
+}
+
+function isBarrier(state: PlanState, sends: readonly Send[], step: Step): boolean {
+  if (isQuery(step)) return step.action === 'transaction' && !isNested(state, step);
+  if (!isObservable(state, step) || sends.some(({ parts }) => parts.has(step))) return false;
+  return (
+    step.role !== 'broker' ||
+    !sends.some((send) => precedes(state.steps, step, send.step) && connectsOnce(state, step, send))
+  );
+}
+
+function isNested({ steps }: PlanState, opener: QueryStep): boolean {
+  return (
+    opener.enlistment === 'handle' ||
+    indexOf(steps)
+      .controls.before(opener)
+      .some((outer) => isUnder(opener, outer))
+  );
+}
+
+/** Nobody observes a client's connect, and one that happens on first use rarely waits. If it does, the run time commits. */
+function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): boolean {
+  const checks = (node: ts.Node): boolean =>
+    ts.isIfStatement(node) || (ts.isBinaryExpression(node) && /^(?:\?\?|\|\|)=?$/.test(node.operatorToken.getText()));
+  const isIdempotent = /\.(?:waitUntilReady|isReady)\(|^[\w$.]*(?:producer|client)\.connect\(/i.test(
+    step.node.getText(),
+  );
+  return (
+    isIdempotent ||
+    !runsWith(step, send.step) ||
+    calledBy(code, step.node).some((fn) => findIn(fn, checks) !== undefined)
+  );
+}
+
+/** True if a transaction of the code's own is open during both steps, so that the legacy code has not committed either. */
+function isHeldByCode(state: PlanState, earlier: Step, step: Step): boolean {
+  return isUndoneWith(state, earlier, step) || (isQuery(step) && isUnder(earlier, step));
+}
+
+/** True if every run from an earlier step to a barrier passes a commit. */
+function closes(state: PlanState, closer: Closer, earlier: Step, barrier: Step): boolean {
+  const { positionOf } = indexOf(state.steps);
+  const [commit, start, end] = [positionOf(closer.step), positionOf(earlier), positionOf(barrier)];
+  // A step that follows the barrier reaches it in the next round of a loop.
+  const isOnWay = start < end ? start <= commit : mayPrecede(state.steps, earlier, closer.step);
+  return commit <= end && isOnWay && isPassedFirst(state, closer, barrier);
+}
+
+function isPassedFirst({ steps }: PlanState, closer: Closer, later: Step): boolean {
+  const canFail = (block: Level): boolean =>
+    steps.some(
+      (step) =>
+        step.kind !== 'await' &&
+        isUnder(step, block) &&
+        precedes(steps, step, closer.step) &&
+        !(step.kind === 'external' && step.role === 'broker'),
+    );
+  return dominates(closer.level, later, canFail);
+}

@@ -1,0 +1,94 @@
+/** Decides which sends wait for the next commit, so that the messages of one write are stored together. */
+import { eventsOf } from '../captured/event-types.js';
+import { findResultUses } from '../captured/result-rules.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { callbackOf } from '../captured/send-callbacks.js';
+import { findExpectation } from '../rules/expected-messages.js';
+import { indexOf } from '../trace/step-index.js';
+import { isInFailurePath, isInFrame, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
+import { isInLoop, isRepeatedWith, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { routeError } from './send-errors.js';
+import { readSend, type Send } from './sends.js';
+
+export function planSends(state: ScopeState, isInOuterTransaction: boolean): readonly Send[] {
+  const sends = indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction));
+  const wanted = sends.filter((send) => sends.some((later) => findCommitBetween(state, sends, send, later) !== null));
+  let deferred = withSameRoutes(state, sends, wanted);
+  for (let count = -1; count !== deferred.length;) {
+    const chosen = deferred;
+    const refused = chosen.filter(
+      (send) => !hasNoReader(state, send) || routeError(state, sends, send, chosen) === null,
+    );
+    const rest = withSameRoutes(state, sends, refused);
+    [count, deferred] = [chosen.length, chosen.filter((send) => !rest.includes(send))];
+  }
+  return sends.map((send) => {
+    if (deferred.includes(send))
+      return { ...send, ...routeError(state, sends, send, deferred), isDeferred: true, isAnswered: false };
+    return send.isSynchronous && !send.isInTransaction
+      ? { ...send, ...routeError(state, sends, send, deferred) }
+      : send;
+  });
+}
+
+/**
+ * Returns the pause at which an earlier send would commit the write that a later message belongs to, or null. Messages that are
+ * published without a pause between them share their commit anyway.
+ */
+export function findCommitBetween(state: ScopeState, sends: readonly Send[], earlier: Send, later: Send): Step | null {
+  const { steps } = state;
+  const { awaits, writes } = indexOf(steps);
+  const [first, second] = [earlier.step, later.step];
+  if (earlier.isInTransaction || !mayPrecede(steps, first, second)) return null;
+  // A message in a `catch` announces the failure, and not the write.
+  if (isInFailurePath(second) && !isInFailurePath(first)) return null;
+  const isSameRound = precedes(steps, first, second);
+  const loop = loopsAround(second).find((each) => isInLoop(first, each));
+  const isBetween = (step: Step): boolean =>
+    isSameRound
+      ? precedes(steps, first, step) && precedes(steps, step, second)
+      : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
+  const between = writes.all.filter(isBetween);
+  if (between.some((write) => runsWith(write, second, between))) return null;
+  // After a synchronous send, the run time commits only in the next turn of the event loop.
+  const waits = (pause: Step): boolean =>
+    !earlier.isSynchronous ||
+    steps.some(
+      (step) =>
+        isUnder(step, pause) && (isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external'),
+    );
+  const holdsUp = (pause: Step): boolean =>
+    isInFrame(second, pause.frame) &&
+    !sends.some(({ parts }) => parts.has(pause)) &&
+    (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
+    waits(pause);
+  return awaits.all.find(holdsUp) ?? null;
+}
+
+/** The scope defers by route, so a send is deferred together with all that could take one of its routes. */
+function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: readonly Send[]): readonly Send[] {
+  if (chosen.length === 0 || chosen.length === sends.length) return chosen;
+  const events = new Map(sends.map((send) => [send, eventsOf(state, send.step)]));
+  const shareRoute = (one: Send, other: Send): boolean =>
+    (events.get(one) ?? []).some(({ type, destinations }) =>
+      (events.get(other) ?? []).some(
+        (each) =>
+          each.type === type ||
+          (one.step.bus.transport === other.step.bus.transport &&
+            [...destinations, ...each.destinations].join().includes('*')),
+      ),
+    );
+  const all = sends.filter((send) => chosen.some((each) => each === send || shareRoute(each, send)));
+  return all.length === chosen.length ? all : withSameRoutes(state, sends, all);
+}
+
+/** True if no code needs the broker's answer, or counts on the message being there. */
+function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTransaction }: Send): boolean {
+  if (isScoped || isInTransaction || callbackOf(step) !== undefined || flow.lost !== null) return false;
+  if (flow.reader !== null || step.bus.transport === 'nest') {
+    const { ids, escapes, needs, isReturned, observesError } = findResultUses(code, step, block !== null);
+    if (ids.length + escapes.length + needs.length > 0 || isReturned || observesError) return false;
+  }
+  const sites = levelsOf({ frame: step.frame, node: step.call }).map(({ node }) => node);
+  return findExpectation(code, sites, () => true) === null;
+}

@@ -1,0 +1,116 @@
+/** Order and dominance between the steps of a trace. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, isInside } from '../../../editing/ast.js';
+import { cannotFollow, meetingOf } from '../trace/branches.js';
+import { findExits } from '../trace/exits.js';
+import { indexOf } from '../trace/step-index.js';
+import { ancestorsOf, isInFrame, isUnder, levelsOf, sharesLoop, type Level, type Step } from '../trace/trace.js';
+
+/** True if `first` comes before `second` in the trace, and one run can reach both. */
+export function precedes(steps: readonly Step[], first: Step, second: Step): boolean {
+  const { positionOf } = indexOf(steps);
+  return positionOf(first) < positionOf(second) && !cannotFollow(first, second);
+}
+
+/** Like `precedes`, but `second` may also be in a later round of a loop. */
+export function mayPrecede(steps: readonly Step[], first: Step, second: Step): boolean {
+  return precedes(steps, first, second) || sharesLoop(first, second);
+}
+
+/** Like `mayPrecede`, but only for a loop statement. The callbacks of `map` and `forEach` all start at once. */
+export function leadsTo(steps: readonly Step[], first: Step, second: Step): boolean {
+  const isShared = (loop: Level): boolean => loop.node !== loop.frame.fn && isInLoop(second, loop);
+  return precedes(steps, first, second) || (sharesLoop(first, second) && loopsAround(first).some(isShared));
+}
+
+/** Returns the loops around a step, innermost first. A callback of `map` or `forEach` counts as one. */
+export function loopsAround(step: Level): readonly Level[] {
+  return levelsOf(step).flatMap((level) => {
+    const { frame } = level;
+    const own = ancestorsOf(level).filter((node) => ts.isIterationStatement(node, false));
+    const isRepeated = /^(?:map|for-each|retry)$/.test(frame.kind) || frame.isRecursive === true;
+    return [...own, ...(isRepeated ? [frame.fn] : [])].map((node) => ({ frame, node }));
+  });
+}
+
+export function isInLoop(step: Level, loop: Level): boolean {
+  return loop.node === loop.frame.fn ? isInFrame(step, loop.frame) : isUnder(step, loop);
+}
+
+/** Returns the code around a step that a run may skip and still reach `other`: branches, loop bodies and the like. */
+function guardsOf(step: Level, other: Level): readonly Level[] {
+  const [meeting, met] = meetingOf(step, other) ?? [];
+  const guards: Level[] = [];
+  for (const level of levelsOf(step)) {
+    const { frame } = level;
+    const isShared = frame === meeting?.frame;
+    const nodes = [level.node, ...ancestorsOf(level)].filter((node) => !isShared || !isInside(met?.node ?? node, node));
+    guards.push(...nodes.filter(isOptional).map((node) => ({ frame, node })));
+    if (isShared) break;
+    if (!/^(?:call|then|executor|transaction|scope|retry)$/.test(frame.kind) || mayReturnBefore(level))
+      guards.push({ frame, node: frame.fn });
+  }
+  return guards;
+}
+
+function isOptional(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isIfStatement(parent)) return parent.expression !== node;
+  if (ts.isConditionalExpression(parent)) return parent.condition !== node;
+  if (ts.isBinaryExpression(parent))
+    return parent.right === node && /^(?:&&|\|\||\?\?)=?$/.test(parent.operatorToken.getText());
+  if (ts.isIterationStatement(parent, false)) return parent.statement === node;
+  return ts.isCaseOrDefaultClause(node) || ts.isCatchClause(node);
+}
+
+function mayReturnBefore({ frame: { fn }, node }: Level): boolean {
+  return (
+    fn.body !== undefined &&
+    findExits(fn, [fn.body]).some((exit) => exit.end <= node.pos && enclosingFunction(exit) === fn)
+  );
+}
+
+/**
+ * True if `step` runs whenever `other` does, errors aside. With `alternatives`, an `if` whose other branch has one of those steps
+ * counts as well, as in `if (row) await update(); else await insert();`.
+ */
+export function runsWith(step: Level, other: Level, alternatives: readonly Level[] = []): boolean {
+  return guardsOf(step, other).every((guard) => hasTwin(guard, alternatives));
+}
+
+function hasTwin({ frame, node }: Level, alternatives: readonly Level[]): boolean {
+  const { parent } = node;
+  const branches = ts.isIfStatement(parent)
+    ? [parent.thenStatement, parent.elseStatement]
+    : ts.isConditionalExpression(parent)
+      ? [parent.whenTrue, parent.whenFalse]
+      : [];
+  const twin = branches.find((each) => each !== node);
+  if (twin === undefined) return false;
+  const branch = { frame, node: twin };
+  const inner = alternatives.filter((each) => isUnder(each, branch));
+  return inner.some((each) => runsWith(each, branch, inner));
+}
+
+/**
+ * True if no run reaches `later` without having passed `step`. An error can skip it on the way to a `catch`, unless
+ * `canFail` rules that out for the code before it in the `try`.
+ */
+export function dominates(step: Level, later: Level, canFail: (block: Level) => boolean): boolean {
+  const isSkippedByError = (level: Level): boolean =>
+    ancestorsOf(level).some((node) => {
+      if (!ts.isTryStatement(node) || !isInside(level.node, node.tryBlock)) return false;
+      const block = { frame: level.frame, node: node.tryBlock };
+      const isLeft = node.catchClause !== undefined || isUnder(later, { frame: level.frame, node });
+      return isLeft && !isUnder(later, block) && canFail(block);
+    });
+  const followsRejection = levelsOf(later).some(({ frame }) => frame.kind === 'catch' && !isInFrame(step, frame));
+  return runsWith(step, later) && !levelsOf(step).some(isSkippedByError) && !followsRejection;
+}
+
+/** Whether a loop statement runs both steps, one round after the other. */
+export function isRepeatedWith(pause: Level, step: Level): boolean {
+  return ancestorsOf(pause).some(
+    (node) => ts.isIterationStatement(node, false) && isUnder(step, { frame: pause.frame, node }),
+  );
+}

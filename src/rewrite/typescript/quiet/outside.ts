@@ -1,0 +1,111 @@
+/** Finds what others can observe of a span. None of it may run while the scope's transaction is open. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, isInside } from '../../../editing/ast.js';
+import { bindingNames } from '../../../editing/scope.js';
+import { useOf } from '../trace/uses.js';
+import { findCacheChanges } from '../rules/evictions.js';
+import { holdsLock } from '../rules/lock-shapes.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { findSharedChanges } from '../rules/shared-state.js';
+import type { Change } from '../rules/state-sites.js';
+import { meetingOf } from '../trace/branches.js';
+import { isOnOwnData } from '../trace/outside-effects.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
+import { framesOf } from '../trace/step-index.js';
+import {
+  isPublish,
+  isQuery,
+  isUnder,
+  isWrite,
+  nodeIn,
+  type ExternalStep,
+  type Frame,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
+
+/**
+ * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
+ * scope that is not quiet. A query through another data layer becomes an outside call.
+ */
+export function withSharedState(state: PlanState): readonly Step[] {
+  const { code, span, steps } = state;
+  const writes = steps.filter(isWrite);
+  const { releases, marks } = findSharedChanges(code, span.statements, new Set(writes.map(({ node }) => node)));
+  const frames = [...framesOf(steps.filter((step) => isWrite(step) || isPublish(step)))];
+  const levels = [
+    ...[...releases, ...marks, ...findCacheChanges(state)].flatMap((change) => locate(change, frames)),
+    ...frames.flatMap((frame) => (isReleasedScope(frame) ? { frame, node: frame.fn.body ?? frame.fn } : [])),
+  ];
+  const isForeignRead = (step: Step): boolean =>
+    isQuery(step) && step.action === 'read' && writes.length > 0 && writes.every(({ orm }) => orm !== step.orm);
+  const all = steps.map((step): Step =>
+    isForeignRead(step)
+      ? toOutsideCall(step)
+      : step.kind === 'external' && getsClient(steps, step)
+        ? { ...step, role: 'broker' }
+        : step,
+  );
+  for (const level of levels) {
+    const isScope = level.node === level.frame.fn.body;
+    const at = isScope
+      ? all.findIndex((step) => isUnder(step, level))
+      : all.findLastIndex((step) => endsFirst(step, level)) + 1;
+    all.splice(at, 0, toOutsideCall(level));
+  }
+  return all;
+}
+
+/** True for `const producer = await this.getProducer()`, if a message is then published through `producer`. */
+function getsClient(steps: readonly Step[], { frame, node, role }: ExternalStep): boolean {
+  const { parent } = useOf(node).node;
+  if (role !== 'other' || !ts.isVariableDeclaration(parent)) return false;
+  const names = bindingNames(parent.name);
+  return steps
+    .filter(isPublish)
+    .some((publish) => names.includes(/^[\w$]+(?=[?!]?\.)/.exec(nodeIn(publish, frame)?.getText() ?? '')?.[0] ?? ''));
+}
+
+const added = new WeakSet<Step>();
+
+function toOutsideCall({ frame, node }: Level): ExternalStep {
+  const step = { kind: 'external', role: 'other', frame, node: node as ts.Expression } as const;
+  added.add(step);
+  return step;
+}
+
+/** Returns where a change happens, in the innermost function that also writes or publishes. */
+function locate({ node, calls }: Change, frames: readonly Frame[]): readonly Level[] {
+  // A lock that a decorator or `using` holds is released when its function returns.
+  const chain = holdsLock(node) && calls.length > 0 ? calls : [...calls, node];
+  for (const each of chain.toReversed()) {
+    const own = frames.filter(({ fn, statements = [fn] }) =>
+      statements.some((top) => top.getSourceFile() === each.getSourceFile() && isInside(each, top)),
+    );
+    const direct = own.filter(({ fn }) => fn === enclosingFunction(each));
+    const found = direct.length > 0 ? direct : own;
+    if (found.length > 0) return found.map((frame) => ({ frame, node: holdsLock(each) ? each.parent : each }));
+  }
+  return [];
+}
+
+function endsFirst(step: Step, level: Level): boolean {
+  const [one, other] = meetingOf(step, level) ?? [];
+  return one !== undefined && other !== undefined && one.node.end <= other.node.end;
+}
+
+function isReleasedScope({ kind, fn, site, parent }: Frame): boolean {
+  const options =
+    kind === 'scope' && site !== null && ts.isCallExpression(site) ? site.arguments[0] : findDecoratorOptions(fn);
+  return parent !== null && options !== null && options !== undefined && !/\bquiet\b/.test(options.getText());
+}
+
+/** False for a call on the function's own data, such as `order.addLine(line)` on an object whose class is not known. */
+export function isObservable({ code }: PlanState, step: Step): step is ExternalStep {
+  return step.kind === 'external' && (added.has(step) || !isOnOwnData(code, step) || isRelease(step));
+}
+
+/** `release()` and `lock.unlock()` are calls on local variables too. */
+function isRelease({ node, parts = [node] }: ExternalStep): boolean {
+  return parts.some((part) => /^[\w$]+\(|\.(?:emit|send|write|end|close|release|unlock)\w*\(/.test(part.getText()));
+}

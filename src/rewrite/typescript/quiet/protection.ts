@@ -1,0 +1,110 @@
+/** States what a crash can leave of a span's work. */
+import type { Protection } from '../../../core/outcome.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { isUndoneWith } from '../rules/query-rules.js';
+import { indexOf } from '../trace/step-index.js';
+import { isInFailurePath, isQuery, levelsOf, type Level, type QueryStep, type Step } from '../trace/trace.js';
+import type { Commits } from './commits.js';
+import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { findCommitBetween } from './deferral.js';
+import type { Send } from './sends.js';
+
+/** After this many writes the run time commits. */
+const MOST_WRITES = 8;
+
+export interface Coverage {
+  readonly protection: Protection;
+  /** The steps between a last write and its publish at which the write is committed already. */
+  readonly gaps: readonly Level[];
+  /** True if each publish follows a write of the span on every path. Earlier writes cannot be the last one then. */
+  readonly hasLastWrites: boolean;
+  /** The write from which on the first message is protected. */
+  readonly start: Step | undefined;
+}
+
+export function findCoverage(state: ScopeState, sends: readonly Send[], commits: Commits): Coverage {
+  const { steps } = state;
+  const { barriers, writes } = commits;
+  const lastWriteOf = ({ step }: Send): QueryStep | undefined => {
+    const earlier = writes.filter((write) => precedes(steps, write, step));
+    return earlier.findLast((write) => runsWith(write, step, earlier));
+  };
+  // A message in a `catch` announces a failure. Only if there is no other does it count as the event of the write.
+  const events = sends.every(({ step }) => isInFailurePath(step))
+    ? sends
+    : sends.filter(({ step }) => !isInFailurePath(step));
+  const gaps = events.flatMap((send) => findGaps(state, sends, send, commits));
+  const [first] = events;
+  const hasLastWrites = events.every((send) => send.isInTransaction || lastWriteOf(send) !== undefined);
+  const isLoose = (write: QueryStep): boolean =>
+    !writes.includes(write) && !isInFailurePath(write) && events.some(({ step }) => precedes(steps, write, step));
+  const isSplit =
+    indexOf(steps).writes.all.some(isLoose) ||
+    barriers.some((barrier) =>
+      events.some(({ step }) => precedes(steps, barrier, step) && !followsSend(state, sends, barrier)),
+    ) ||
+    !events.every((send) => commitsTogether(state, sends, send));
+  return {
+    protection: gaps.length > 0 ? 'gap' : isSplit ? 'last-write' : 'all-writes',
+    gaps: [...new Set(gaps)],
+    hasLastWrites,
+    start: (first && lastWriteOf(first)) ?? writes[0],
+  };
+}
+
+/** True if every write before a barrier has committed with a message. */
+function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: Step): boolean {
+  return indexOf(steps)
+    .writes.all.filter((write) => precedes(steps, write, barrier))
+    .every((write) =>
+      sends.some(({ step }) => precedes(steps, write, step) && precedes(steps, step, barrier) && runsWith(step, write)),
+    );
+}
+
+function findGaps(
+  state: ScopeState,
+  sends: readonly Send[],
+  send: Send,
+  { barriers, writes }: Commits,
+): readonly Level[] {
+  const { steps } = state;
+  const { step } = send;
+  if (send.isInTransaction || !writes.some((write) => mayPrecede(steps, write, step))) return [];
+  if (send.lostWork !== null) return [send.lostWork];
+  const isMended = (barrier: Step): boolean => {
+    const isSameRound = precedes(steps, barrier, step);
+    const loop = loopsAround(step).find((each) => isInLoop(barrier, each));
+    const between = writes.filter(
+      (write) =>
+        precedes(steps, write, step) &&
+        (isSameRound ? precedes(steps, barrier, write) : loop !== undefined && isInLoop(write, loop)),
+    );
+    // A transaction of the code's own is a barrier only for the writes before it.
+    const isOpener = isQuery(barrier) && between.length > 0;
+    return (
+      isOpener ||
+      between.some((write) => runsWith(write, step, between) || (isSameRound && runsWith(write, barrier, between)))
+    );
+  };
+  const earlierSends = sends
+    .filter((each) => !each.isDeferred && findCommitBetween(state, sends, each, send) !== null)
+    .map((each) => levelsOf(each.step).at(-1) ?? each.step);
+  return [...barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isMended(barrier)), ...earlierSends];
+}
+
+/** Only on PostgreSQL can a later write give way, so only there do several writes share the scope's transaction. */
+function commitsTogether(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
+  const { steps, code } = state;
+  const isStoredEarlier = (write: Step): boolean =>
+    sends.some((each) => precedes(steps, write, each.step) && precedes(steps, each.step, step));
+  const writes = indexOf(steps).writes.all.filter(
+    (write) => precedes(steps, write, step) && !isStoredEarlier(write) && !isInFailurePath(write),
+  );
+  const repeats = (write: Step): boolean =>
+    !isUndoneWith(state, write, write) && loopsAround(write).some((loop) => !isInLoop(step, loop));
+  if (writes.some(repeats)) return false;
+  const separate = writes.filter((write) =>
+    writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write)),
+  );
+  return separate.length < (code.context.service.database === 'postgresql' ? MOST_WRITES : 1);
+}

@@ -1,0 +1,154 @@
+/** Finds a way for the error of a send to reach the same code as before, although the send is made later. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isInside, statementOf } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { assignedBy } from '../rules/repeatable.js';
+import {
+  ancestorsOf,
+  isPublish,
+  isUnder,
+  levelsOf,
+  nodeIn,
+  type Level,
+  type PublishStep,
+  type Step,
+} from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { catchesAround, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
+import { canCommitAt } from './commit-places.js';
+import { mayPrecede, precedes, runsWith } from './order.js';
+import { hasEffect, type Send } from './sends.js';
+
+/** Returns how the run time has to treat the error, or null if the code could tell the difference. */
+export function routeError(
+  state: ScopeState,
+  sends: readonly Send[],
+  send: Send,
+  deferred: readonly Send[],
+): Pick<Send, 'mode' | 'flushAfter'> | null {
+  const { step, flow } = send;
+  const catches = catchesOf(step);
+  const [innermost] = catches;
+  const logged = { mode: send.mode, flushAfter: null };
+  if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
+  if (innermost !== undefined && isLogOnly(innermost) && endsTry(step, innermost)) return logged;
+  if (flow.isUnawaited)
+    return catches.some((each) => flow.detached.every((work) => isUnder(each, work))) ? null : logged;
+  if (innermost === undefined && flow.swallowers.length > 0)
+    return flow.swallowers.every(isIgnoredOutcome) ? logged : null;
+  if (!deferred.includes(send))
+    return innermost === undefined
+      ? logged
+      : flushAfter(state, innermost, statementOf(nodeIn(step, innermost.frame) ?? step.node)?.statement);
+  if (!failsAlike(state, sends, send, catches, deferred)) return null;
+  const isThrownInTime = (other: Send): boolean =>
+    other.isAnswered &&
+    !deferred.includes(other) &&
+    precedes(state.steps, step, other.step) &&
+    runsWith(other.step, step);
+  if (innermost === undefined || sends.some(isThrownInTime)) return { mode: 'awaited', flushAfter: null };
+  const publishes = (node: ts.Node): boolean =>
+    sends.some((each) => isUnder(each.step, { frame: innermost.frame, node }));
+  const last = ts.isTryStatement(innermost.node) ? innermost.node.tryBlock.statements.findLast(publishes) : undefined;
+  return flushAfter(state, innermost, last);
+}
+
+function catchesOf(step: Step): readonly Catch[] {
+  return catchesAround(step).filter((each) => !passesOn(each));
+}
+
+/** A commit after a statement throws the errors of its sends inside the `try`. */
+function flushAfter(
+  state: ScopeState,
+  { frame, node: host }: Catch,
+  node: ts.Node | undefined,
+): Pick<Send, 'mode' | 'flushAfter'> | null {
+  if (node === undefined || !ts.isTryStatement(host) || !canCommitAt(state, { frame, node })) return null;
+  const leaves = (each: ts.Node): boolean =>
+    enclosingFunction(each) === frame.fn && (ts.isReturnStatement(each) || ts.isThrowStatement(each));
+  return findIn(node, leaves) === undefined ? { mode: 'awaited', flushAfter: { frame, node } } : null;
+}
+
+/** `await Promise.allSettled(sends);` and a listener whose error Nest logs. */
+function isIgnoredOutcome({ node }: Level): boolean {
+  const use = useOf(node);
+  return !use.isRead && (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'discarded';
+}
+
+/** True if a failed send skips nothing but log lines on its way to a `catch`. */
+function endsTry(step: PublishStep, { frame, node: host }: Catch): boolean {
+  const levels = levelsOf(step);
+  return levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1).every((level) => {
+    const nodes = [level.node, ...ancestorsOf(level)].filter(
+      (node) => level.frame !== frame || (isInside(node, host) && node !== host),
+    );
+    const isLast = (node: ts.Node): boolean =>
+      !ts.isIterationStatement(node, false) &&
+      (statementOf(node)?.statement !== node ||
+        (statementOf(node)?.list.statements ?? []).every((each) => each.pos < node.end || isLog(each)));
+    const isRepeated = level.frame !== frame && level.frame.kind !== 'call';
+    return !isRepeated && nodes.every(isLast);
+  });
+}
+
+/**
+ * The error of a deferred send is thrown by the next write, send or commit. True if the same code gets it there, and nothing
+ * that outlasts the error has happened meanwhile.
+ */
+function failsAlike(
+  state: ScopeState,
+  sends: readonly Send[],
+  { step }: Send,
+  catches: readonly Catch[],
+  deferred: readonly Send[],
+): boolean {
+  const { steps } = state;
+  // The legacy code starts all sends of a `Promise.all`, whichever of them fails.
+  const isParallel = levelsOf(step).some(
+    ({ frame, node }) => frame.kind === 'map' || ts.isArrayLiteralExpression(node.parent),
+  );
+  if (isParallel || changesOuterState(state, step)) return false;
+  const isCaughtAlike = (other: Step): boolean => {
+    const own = catchesOf(other);
+    return own.length === catches.length && own.every((each, at) => isSameCatch(each, catches[at]));
+  };
+  const flushes = (other: Step): boolean =>
+    isPublish(other)
+      ? !deferred.some((each) => each.step === other)
+      : hasEffect(state, other) && !sends.some(({ parts }) => parts.has(other));
+  const isInCatch = (other: Step): boolean => catches.some(({ frame, body }) => isUnder(other, { frame, node: body }));
+  const isUnawaited = (other: Step): boolean => sends.some((each) => each.step === other && each.flow.isUnawaited);
+  return steps
+    .filter((other) => flushes(other) && !isInCatch(other) && mayPrecede(steps, step, other))
+    .every((other) => isCaughtAlike(other) && !isUnawaited(other));
+}
+
+/** Two calls of one wrapper share its `catch`, unless that lets the handler go on. */
+function isSameCatch(one: Catch, other: Catch | undefined): boolean {
+  return one.node === other?.node && (one.frame === other.frame || /\bthrow\b/.test(one.body.getText()));
+}
+
+/** Whether code after a send assigns a field, or a variable that is still there after the scope has failed. */
+function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
+  return levelsOf(step).some((level) => {
+    const { frame, node } = level;
+    const roots = frame.statements ?? [frame.fn];
+    const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
+    const outlasts = (each: ts.Node): boolean => {
+      const pushed = ts.isCallExpression(each)
+        ? /^(.+)\.(?:push|add|set|delete)$/.exec(each.expression.getText())?.[1]
+        : undefined;
+      const target = assignedBy(each)?.getText() ?? (useOf(each).kind === 'discarded' ? pushed : undefined);
+      const isLater = each.pos >= node.end || (isInside(each, loop) && !isInside(node, each));
+      if (target === undefined || !isLater) return false;
+      const variable = findVariable(each, /^[\w$]*/.exec(target)?.[0] ?? '');
+      if (variable === null || (ts.isParameter(variable) && target.includes('.'))) return true;
+      if (roots.some((root) => isInside(variable, root))) return false;
+      return (
+        enclosingFunction(variable) !== span.fn || ts.findAncestor(span.statements[0], ts.isTryStatement) !== undefined
+      );
+    };
+    return roots.some((root) => findIn(root, outlasts) !== undefined);
+  });
+}

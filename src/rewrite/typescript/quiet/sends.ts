@@ -1,0 +1,137 @@
+/** Reads how the code sends each message of a span, and what it waits for. */
+import { ts } from '../../../core/typescript.js';
+import { isAsync, isInside } from '../../../editing/ast.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { blockOfCall, type SendBlock } from '../captured/send-block.js';
+import { callbackOf } from '../captured/send-callbacks.js';
+import { blockOf, flowOfSend, isPartOfSend } from '../captured/send-extent.js';
+import { modeOf } from '../rules/deferral.js';
+import type { SendMode } from '../rules/plan-state.js';
+import { isUndoneWith } from '../rules/query-rules.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import type { Detached, Flow } from '../trace/flow.js';
+import { asyncOptionOf } from '../trace/listeners.js';
+import { findDecoratorOptions } from '../trace/scope-decorator.js';
+import { indexOf } from '../trace/step-index.js';
+import { isInFrame, isQuery, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import { isRepeatedWith, precedes } from './order.js';
+import { isObservable } from './outside.js';
+
+export interface Send {
+  readonly step: PublishStep;
+  readonly block: SendBlock | null;
+  /** The steps that run together with the client's call, after the commit. */
+  readonly parts: ReadonlySet<Step>;
+  readonly flow: Flow;
+  /** How the run time treats its error, if the code gets a stand-in. */
+  readonly mode: SendMode;
+  /** A scope of a helper stores it. */
+  readonly isScoped: boolean;
+  /** It is published inside a transaction of the code's own, and follows that commit. */
+  readonly isInTransaction: boolean;
+  /** The client's call returns at once, so it cannot wait for the commit. */
+  readonly isSynchronous: boolean;
+  /** It waits for the next commit, so that later messages are stored with it. */
+  readonly isDeferred: boolean;
+  /** Its function goes on only after the scope has committed and the broker has answered. */
+  readonly isAnswered: boolean;
+  /** The calls that nothing awaits, and that pause before they publish. The scope stays open for them. */
+  readonly lateWork: readonly Detached[];
+  /** Such a call whose promise cannot be followed. The scope has committed when it publishes. */
+  readonly lostWork: Level | null;
+  /** The statement after which the scope commits, so that the `catch` around it gets the error of a stand-in. */
+  readonly flushAfter: Level | null;
+}
+
+/** `isInOuterTransaction`: a transaction may be open around the span. */
+export function readSend(state: ScopeState, step: PublishStep, isInOuterTransaction: boolean): Send {
+  const { code, steps } = state;
+  const isInTransaction = isInOuterTransaction || isUndoneWith(state, step, step);
+  const block = step.isCaptured || step.bus === callBusRewriter ? null : chooseBlock(state, step, isInTransaction);
+  const statements = block === null ? [] : [...block.moved, ...block.statements];
+  const isPart = (each: Step): boolean =>
+    isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
+  const parts = new Set(steps.filter((each) => each !== step && isPart(each)));
+  const levels = levelsOf(step);
+  const own = flowOfSend(step, block);
+  const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
+  // The emitter starts such a listener in the next turn of the event loop, for which the run time waits, and drops its promise.
+  const listener = levels.find(({ frame }) => asyncOptionOf(code, frame) !== null)?.frame;
+  const emit = listener?.parent &&
+    listener.site && { frame: listener.parent, node: listener.site, callback: listener.fn.body ?? listener.fn };
+  const flow = emit
+    ? { ...own, isUnawaited: true, detached: [...own.detached.filter(({ node }) => node !== emit.node), emit] }
+    : own;
+  const isBlock = block !== null || step.node !== step.call;
+  const isSynchronous = !step.bus.isAsync && !(isBlock && isAsync(step.frame.fn));
+  // An `await` of Nest's observable waits for nothing.
+  const isColdAwait = step.bus.transport === 'nest' && !levels.some(({ node }) => useOf(node).isStarted);
+  return {
+    step,
+    block,
+    parts,
+    flow,
+    mode: modeOf(flow),
+    isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null),
+    isInTransaction,
+    isSynchronous,
+    isDeferred: false,
+    isAnswered: !isSynchronous && !isColdAwait && !isInTransaction && callbackOf(step) === undefined,
+    lateWork: flow.detached.filter(pauses),
+    lostWork: flow.lost !== null && pauses(flow.lost) ? flow.lost : null,
+    flushAfter: null,
+  };
+}
+
+/** True if the code waits for the commit and the send of a message before it goes on to a later step. */
+export function isAwaitedBy({ isAnswered, flow, step }: Send, later: Level): boolean {
+  const drops = [...flow.detached, ...(flow.lost === null ? [] : [flow.lost])];
+  if (!isAnswered || (flow.isUnawaited && drops.length === 0)) return false;
+  const isAfterAwait = (drop: Level): boolean => drop.node !== step.node && isUnder(later, drop);
+  return drops.every(isAfterAwait) && !levelsOf(step).some((level) => runsBeside(level, later));
+}
+
+/** `Promise.all([publish(), notify()])` */
+function runsBeside({ frame, node }: Level, later: Level): boolean {
+  const use = useOf(node);
+  const isSameList = (each: Level): boolean =>
+    each.frame === frame && !isInside(each.node, node) && !isInside(node, each.node) && each.node.end <= use.node.end;
+  return ts.isExpression(node) && levelsOf(later).some(isSameList);
+}
+
+/** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
+function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
+  const block = blockOf(state, step);
+  if (block !== null)
+    return state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each)) ? null : block;
+  // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
+  const needsError = catchesAround(step).some(
+    (each) => each.frame.parent !== null && !isLogOnly(each) && !passesOn(each),
+  );
+  return !step.bus.isAsync && needsError && !isInTransaction ? blockOfCall(step) : null;
+}
+
+function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: Step): boolean {
+  const node = levelsOf(step).find((level) => level.frame === frame)?.node;
+  const isBetween = node !== undefined && node.pos >= (moved[0]?.end ?? Infinity) && node.end <= statements[0].pos;
+  return isBetween && !moved.some((each) => isInside(node, each));
+}
+
+export function hasEffect(state: ScopeState, step: Step): boolean {
+  return isQuery(step) ? step.action !== 'read' : isObservable(state, step);
+}
+
+/** Whether the work that a call starts awaits something before it publishes. */
+function pausesFirst({ steps }: ScopeState, step: PublishStep, work: Detached, parts: ReadonlySet<Step>): boolean {
+  return indexOf(steps).awaits.all.some(
+    (pause) =>
+      pause.frame !== work.frame &&
+      pause.node !== work.callback &&
+      isUnder(pause, work) &&
+      !parts.has(pause) &&
+      isInFrame(step, pause.frame) &&
+      (precedes(steps, pause, step) || isRepeatedWith(pause, step)),
+  );
+}

@@ -1,0 +1,163 @@
+/** Chooses the spans of a handler's quiet scopes. A span begins as late as its protection allows. */
+import { transactionsOf, type Finding, type TransactionSite, type Write } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
+import type { Protection } from '../../../core/outcome.js';
+import { isWithin } from '../../../core/place.js';
+import type { FunctionNode } from '../../../editing/ast.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { Refusal } from '../../../editing/refusal.js';
+import type { Code } from '../trace/code.js';
+import { anchorsOf, covers } from '../trace/span.js';
+import { rangeOf } from '../trace/trace.js';
+import { draftScope, type Draft } from './draft.js';
+
+/** A scope of the handler. */
+export interface Part {
+  /** With all of their writes. */
+  readonly findings: HandlerFindings;
+  readonly draft: Draft;
+  readonly protection: Protection;
+  /** Why the last write is outside the scope, if it is. */
+  readonly obstacle: string | null;
+}
+
+/** Spans that begin at an earlier write than these are tried only as a whole. */
+const MAX_STARTS = 4;
+
+/** Returns one scope if all is quiet from the first write on, and else one for each write that is followed by publishes. */
+export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
+  const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
+  const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
+  const whole =
+    groups.length > 1 && findings.every((each) => nearestWrite(each) >= 0) ? tryWhole(code, fn, findings) : null;
+  if (whole !== null) return [whole];
+  const parts: Part[] = [];
+  for (const group of groups) {
+    let part = choosePart(code, fn, group);
+    for (let other; part !== null && (other = parts.find((each) => part !== null && overlap(each, part)));) {
+      parts.splice(parts.indexOf(other), 1);
+      part = choosePart(code, fn, [...other.findings, ...part.findings]);
+    }
+    if (part === null) return null;
+    parts.push(part);
+  }
+  return parts;
+}
+
+function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
+  return first === undefined ? [] : [[first, ...rest]];
+}
+
+function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Part): boolean {
+  return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
+}
+
+function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const { draft } = tryFrom(code, fn, findings, -1);
+  const isQuiet =
+    draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
+  return isQuiet ? { findings, draft, protection: 'all-writes', obstacle: null } : null;
+}
+
+function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const starts = startsOf(code, fn, findings);
+  const whole = starts.length > 1 ? tryWhole(code, fn, findings) : null;
+  if (whole !== null) return whole;
+  let best: Draft | null = null;
+  let obstacle: string | null = null;
+  for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
+    const tried = tryFrom(code, fn, findings, start);
+    obstacle = tried.obstacle;
+    // Nothing waits for these writes, but it may for an earlier one.
+    if (obstacle !== null && tried.draft?.commits.writes.length === 0) continue;
+    if (tried.draft === null || obstacle !== null) break;
+    best = tried.draft;
+    const { protection, hasLastWrites } = best.coverage;
+    const isWhole = start === starts.at(-1) || findings.every((each) => holdsAll(code, fn, each, tried.draft));
+    if (isWhole) return { findings, draft: best, protection, obstacle };
+    if (hasLastWrites)
+      return { findings, draft: best, protection: protection === 'gap' ? 'gap' : 'last-write', obstacle };
+  }
+  const draft =
+    best ??
+    draftScope(
+      code,
+      fn,
+      withWrites(findings, () => false),
+    );
+  // A message that precedes all writes has nothing to commit with.
+  return draft === null ? null : { findings, draft, protection: starts.length === 0 ? 'all-writes' : 'gap', obstacle };
+}
+
+function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {
+  return anchorsOf(
+    fn,
+    withWrites([finding], (write) => isEarlier(code, fn, write, finding)),
+  ).every((node) => draft !== null && covers(draft.span, node));
+}
+
+function tryFrom(
+  code: Code,
+  fn: FunctionNode,
+  findings: HandlerFindings,
+  start: number,
+): { readonly draft: Draft | null; readonly obstacle: string | null } {
+  try {
+    const held = withWrites(
+      findings,
+      (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
+    );
+    const draft = draftScope(code, fn, held);
+    return {
+      draft,
+      obstacle: draft === null ? 'The write and the publish are not statements of one function.' : draft.obstacle,
+    };
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.reason.code !== 'span-too-large') throw error;
+    return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
+  }
+}
+
+function withWrites(
+  [first, ...rest]: HandlerFindings,
+  test: (write: Write, finding: Finding) => boolean,
+): HandlerFindings {
+  const narrow = (finding: Finding): Finding => {
+    const writes = finding.writes.filter((write) => test(write, finding));
+    const isHeld = writes.length > 0 && writes.every(({ order }) => order === 'pending' || order === 'after');
+    return { ...finding, writes, kind: isHeld ? 'phantom-event' : finding.kind };
+  };
+  return [narrow(first), ...rest.map(narrow)];
+}
+
+/** Returns where the writes before some publishes begin in the handler, last first. */
+function startsOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): readonly number[] {
+  const starts = findings.flatMap((finding) =>
+    finding.writes.filter((write) => isEarlier(code, fn, write, finding)).map((write) => startOf(fn, write, finding)),
+  );
+  return [...new Set(starts)].sort((a, b) => b - a);
+}
+
+/** True for a write that comes before its publish, or that shares a transaction of the code's own with it. */
+export function isEarlier(code: Code, fn: FunctionNode, write: Write, finding: Finding): boolean {
+  if (write.order !== 'after') return startOf(fn, write, finding) <= endOf(fn, finding);
+  const isOpenAtPublish = (site: TransactionSite | null): boolean => {
+    if (site === null) return false;
+    if (isWithin(site.span, finding.handler.span)) return site.span.start <= endOf(fn, finding);
+    const opener = code.functionAt(site.span);
+    const opensBelow =
+      opener !== null && [write, ...write.path.slice(1)].some(({ span }) => isWithin(span, rangeOf(opener)));
+    return !opensBelow || isWithin(finding.handler.span, rangeOf(opener));
+  };
+  const isFirst = finding.kind === 'phantom-event' && finding.writes.every(({ order }) => order !== 'pending');
+  return isFirst && transactionsOf(write).every(isOpenAtPublish);
+}
+
+function startOf(fn: FunctionNode, write: Write, finding: Finding): number {
+  const [, own] = anchorsOf(fn, [{ ...finding, writes: [write] }]);
+  return own?.getStart() ?? 0;
+}
+
+function endOf(fn: FunctionNode, finding: Finding): number {
+  return anchorsOf(fn, [{ ...finding, writes: [] }])[0]?.end ?? fn.end;
+}

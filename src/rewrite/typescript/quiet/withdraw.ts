@@ -1,0 +1,155 @@
+/** Finds code that may undo or repeat a handler's work when its send fails. The message must not be delivered later then. */
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
+import { isTestFile } from '../../../editing/project.js';
+import { Verdict } from '../../engine/verdict.js';
+import type { PlanState } from '../rules/plan-state.js';
+import type { Code } from '../trace/code.js';
+import { flowOf } from '../trace/flow.js';
+import { calledBy } from '../trace/origins.js';
+import { isOnOwnData, isReadEffect, mainEffectOf } from '../trace/outside-effects.js';
+import { ancestorsOf, fileOf, isPublish, isWrite, levelsOf, rangeOf, type Level, type Step } from '../trace/trace.js';
+import { Tracer } from '../trace/tracer.js';
+import { alwaysFails, useOf } from '../trace/uses.js';
+import { catchesAt, isLogOnly, type Catch } from './catches.js';
+import type { Send } from './sends.js';
+
+const MAX_CALLER_DEPTH = 5;
+
+/** Returns the code that reacts to a failed send, or null if that error is at most logged and reported. */
+export function findCompensation(state: PlanState, sends: readonly Send[]): ts.Node | null {
+  const { code, findings } = state;
+  const writesLater = findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
+  for (const { step, isInTransaction } of sends) {
+    if (isInTransaction) continue;
+    // The root frame ends at the span, and the search goes on beyond that.
+    const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
+    const found = search(code, levels, writesLater, 0);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** Returns a `catch` with effects that gets the errors of a call. */
+export function findCatchWithEffects(code: Code, call: ts.Node): ts.Node | null {
+  return catchesAt(levelAt(call)).find((each) => hasEffects(code, each))?.body ?? null;
+}
+
+function levelAt(node: ts.Node): Level {
+  const fn = enclosingFunction(node);
+  if (fn === null) throw new Error('a scope is in a function');
+  return { frame: { parent: null, site: null, kind: 'root', fn }, node };
+}
+
+/** Follows an error up through some levels, and then through the callers of the last one. */
+function search(code: Code, levels: readonly Level[], writesLater: boolean, depth: number): ts.Node | null {
+  for (const level of levels) {
+    const { frame } = level;
+    const catches = catchesAt(level);
+    for (const each of catches) {
+      if (hasEffects(code, each) || isRetryLoop(each)) return each.body;
+      if (mayThrow(each)) continue;
+      // The code goes on. It may look at a flag or a result, and take the write back then.
+      if (tellsOutcome(each) && (writesLater || depth > 0 || isReadByCallers(code, each))) return each.body;
+      return null;
+    }
+    const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
+    if (cleanUp !== undefined) return cleanUp;
+    const settled = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
+    if (settled !== undefined) return writesLater ? settled : null;
+    if (frame.kind === 'retry' && frame.site !== null) return frame.site;
+  }
+  const fn = levels.at(-1)?.frame.fn;
+  if (fn === undefined || depth >= MAX_CALLER_DEPTH) return null;
+  // The broker delivers a message again when its subscriber fails.
+  const range = rangeOf(fn);
+  if (code.context.analysis.result.subscribers.some(({ span }) => isWithin(span, range) && span.end === range.end))
+    return fn.name ?? fn;
+  const host = ts.isCallExpression(fn.parent) && fn.parent.arguments.some((each) => each === fn) ? [fn.parent] : [];
+  const retry = host.find((call) => /retry|backoff/i.test(call.expression.getText()));
+  if (retry !== undefined) return retry.expression;
+  for (const call of new Set([...host, ...code.callersOf(fn)])) {
+    if (isTestFile(fileOf(call)) || enclosingFunction(call) === null) continue;
+    const found = search(code, [levelAt(call)], false, depth + 1);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
+  const functions = isFunctionNode(node) ? [node] : ts.isBlock(node) ? [] : calledBy(code, node).filter(isFunctionNode);
+  const roots = ts.isBlock(node)
+    ? [{ fn: frame.fn, body: node }]
+    : functions.map((fn) => ({ fn, body: fn.body ?? fn }));
+  return roots.flatMap(({ fn, body }) =>
+    new Tracer(code, [], new Verdict({})).trace(
+      { parent: null, site: null, kind: 'root', fn, statements: [body] },
+      { isBounded: false },
+    ),
+  );
+}
+
+/** Logging, reporting, closing a client and answering with the error do not count. */
+function hasEffects(code: Code, each: Catch): boolean {
+  if (isLogOnly(each)) return false;
+  return stepsOf(code, { frame: each.frame, node: each.body }).some((step) => {
+    if (step.kind !== 'external') return isWrite(step) || isPublish(step);
+    if (step.role === 'answer') return /\b(?:nack|nak|abandonMessage)\(/.test(step.node.getText());
+    if (step.role === 'broker' || isReadEffect(mainEffectOf(code, step))) return false;
+    return !isOnOwnData(code, step) && !isThrown(step.node);
+  });
+}
+
+/** `throw toHttpError(error)` */
+function isThrown(node: ts.Node): boolean {
+  return ts.isThrowStatement(node.parent) && !flowOf(levelAt(node), true).swallowers.length;
+}
+
+/** A `try` directly in a `while` or a counting `for`, which a success leaves. */
+function isRetryLoop({ node }: Catch): boolean {
+  const loop = ts.findAncestor(node, (each) =>
+    ts.isFunctionLike(each) ? 'quit' : ts.isIterationStatement(each, false),
+  );
+  if (loop === undefined || !ts.isTryStatement(node)) return false;
+  if (ts.isWhileStatement(loop) || ts.isDoStatement(loop)) return true;
+  return findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)) !== undefined;
+}
+
+function mayThrow({ body }: Catch): boolean {
+  if (ts.isBlock(body) && alwaysFails(body)) return true;
+  return /\bthrow\b|\breject\b/.test(body.getText());
+}
+
+function tellsOutcome(each: Catch): boolean {
+  const { node, body } = each;
+  const tells = (inner: ts.Node): boolean =>
+    isAssignment(inner) ||
+    (ts.isReturnStatement(inner) &&
+      inner.expression !== undefined &&
+      !/^(?:res|reply|next)\b/.test(inner.expression.getText()));
+  if (ts.isTryStatement(node))
+    return findIn(body, tells) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
+  const use = useOf(node);
+  return use.kind === 'awaited' ? useOf(use.node).kind !== 'discarded' : use.kind !== 'discarded';
+}
+
+/** Whether a caller keeps the result of the function around a `catch`, and writes after that. */
+function isReadByCallers(code: Code, { frame }: Catch): boolean {
+  const calls = frame.site === null ? code.callersOf(frame.fn) : [frame.site];
+  return calls.some((call) => {
+    const caller = enclosingFunction(call);
+    const later = caller === null ? [] : code.context.analysis.callsIn(rangeOf(caller));
+    return later.some(({ span, effects }) => span.start >= call.end && (effects.write || effects.publish));
+  });
+}
+
+/** `finally { if (!isDone) await undo(); }` */
+function undoesInFinally(code: Code, level: Level, node: ts.Node): boolean {
+  if (!ts.isTryStatement(node) || node.finallyBlock === undefined || !isInside(level.node, node.tryBlock)) return false;
+  return stepsOf(code, { frame: level.frame, node: node.finallyBlock }).some(
+    (step) =>
+      (isWrite(step) || isPublish(step)) &&
+      ancestorsOf(levelsOf(step).at(-1) ?? step).some((each) => ts.isIfStatement(each)),
+  );
+}

@@ -1,0 +1,49 @@
+/** Finds scopes that are not quiet, and that are known to change what their handler does. */
+import type { Place } from '../../core/place.js';
+import { ts } from '../../core/typescript.js';
+import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
+import { contextFor, type RewriteInput } from '../engine/context.js';
+import { findCatchWithEffects } from './quiet/withdraw.js';
+import { Code } from './trace/code.js';
+import { findDecoratorOptions } from './trace/scope-decorator.js';
+import { describe, fileOf } from './trace/trace.js';
+import { findScopes, reachedFrom, workOf } from './undo/other-scopes.js';
+
+/** Closing a client and answering have to follow the send. They were never a matter of choice. */
+const FOLLOWS_SEND = /\.(?:close|disconnect|quit|connect|ack|flush|drain)\(|^(?:res|response|reply)\.|^resolve\(/;
+
+export function findScopesToRedo(input: RewriteInput): readonly (Place & { readonly reason: string })[] {
+  return findScopes(input.workspace).flatMap((scope) => {
+    const isCall = ts.isCallExpression(scope);
+    const options = (isCall ? scope.arguments[0] : findDecoratorOptions(scope))?.getText() ?? '';
+    if (/\bquiet\b/.test(options) || (isCall && scope.expression.getText() !== 'withOutbox')) return [];
+    const code = new Code(contextFor(input, fileOf(scope), {}), true);
+    const reasons = [
+      /\bkeep: true\b/.test(options) ? null : findRepeatedUndo(code, scope),
+      ...workOf(scope).map((work) => findDefaultMove(code, work)),
+    ];
+    return reasons.flatMap((reason) => (reason === null ? [] : { file: fileOf(scope), line: lineOf(scope), reason }));
+  });
+}
+
+function findRepeatedUndo(code: Code, scope: ts.Node): string | null {
+  const fn = ts.isCallExpression(scope) ? enclosingFunction(scope) : (scope as FunctionNode);
+  const calls = [...(ts.isCallExpression(scope) ? [scope] : []), ...(fn === null ? [] : code.callersOf(fn))];
+  const [found] = calls.flatMap((call) => (enclosingFunction(call) && findCatchWithEffects(code, call)) ?? []);
+  return found === undefined
+    ? null
+    : `the 'catch' at ${fileOf(found)}:${lineOf(found)} may take back a write that the scope has rolled back already`;
+}
+
+function findDefaultMove(code: Code, work: FunctionNode): string | null {
+  const answered = Object.entries(code.context.answers).flatMap(([id, value]) => (value === 'after' ? id : []));
+  const moved = [...reachedFrom(work, code.context)]
+    .flatMap((fn) => callsIn(fn))
+    .filter((call) => code.generatedName(call) === 'afterCommit')
+    .flatMap(({ arguments: [callback] }) => (callback === undefined ? [] : callsIn(callback).slice(0, 1)))
+    .find((call) => {
+      const name = call.getText().replace(/^this\.|\([^]*/g, '');
+      return !FOLLOWS_SEND.test(call.getText()) && !answered.some((id) => id.includes(`:${name}`));
+    });
+  return moved === undefined ? null : `${describe(moved)} was moved behind the commit without a question`;
+}

@@ -1,0 +1,198 @@
+import { describe, expect, it } from 'vitest';
+import { nest, nestPackages, project, save, script } from './publish-kit.js';
+
+// These tests are about verdicts, options and stages. The oracle runs such rewrites on real databases.
+
+const head = `const { Queue } = require('bullmq');
+const axios = require('axios');
+const amqp = require('amqplib');
+const queue = new Queue('loans');
+const mail = new Queue('mail');
+const logger = console;
+const byId = new Map();
+let channel;
+let tail = Promise.resolve();
+exports.start = async () => { channel = await (await amqp.connect('')).createChannel(); };
+async function findBook(id) {
+  if (!byId.has(id)) byId.set(id, await db('books').where({ id }).first());
+  return byId.get(id);
+}
+async function saveAndTell(id) {
+  await db('books').insert({ id });
+  await axios.post('/books');
+}
+async function enqueueAndMark(id) {
+  await queue.add('lent', { id });
+  await db('books').update({ id });
+  await axios.post('/queued');
+}
+async function announceLater(id) {
+  await queue.add('lent', await db('books').where({ id }).first());
+}
+exports.other = (id) => Promise.all([findBook(id), saveAndTell(id), enqueueAndMark(id), axios.get('/')]);`;
+const add = "await queue.add('lent', { id });";
+const second = "await db('books').insert({ id });";
+const call = "await axios.post('/hook');";
+
+/** The code after the first write, and the protection, the options and the number of commits that it gets. */
+const cases = {
+  plain: [add, 'all-writes'],
+  twoWrites: [`${second}\n  logger.info(id);\n  await findBook(id);\n  ${add}`, 'all-writes'],
+  laterWork: [`${add}\n  ${second}\n  ${call}`, 'all-writes'],
+  result: ["const job = await queue.add('lent', { id });\n  await job.waitUntilFinished();", 'all-writes'],
+  throwing: [`if (flag) throw new Error('late');\n  ${add}`, 'all-writes'],
+  callBeforeLastWrite: [`${call}\n  ${second}\n  ${add}`, 'last-write'],
+  bothBranches: [`${call}\n  if (flag) ${second}\n  else await db('books').del();\n  ${add}`, 'last-write'],
+  callInBranch: [`if (flag) {\n    ${call}\n    ${second}\n  }\n  ${add}`, 'last-write', '', 1],
+  loopOfWrites: [`for (const each of flag) await db('books').insert(each);\n  ${add}`, 'last-write'],
+  unawaitedWrite: [`db('books').insert({ id }).then(logger.info);\n  ${add}`, 'last-write'],
+  ownTransaction: [`await db.transaction((trx) => trx('books').insert({ id }));\n  ${add}`, 'last-write'],
+  gap: [`${call}\n  ${add}`, 'gap', '', 1],
+  twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap', '', 1],
+  optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'gap', '', 1],
+  eviction: [`byId.delete(id);\n  ${add}`, 'gap', '', 1],
+  callInSharedHelper: [`await saveAndTell(id);\n  ${add}`, 'gap'],
+  twoSends: [`${add}\n  await mail.add('lent', { id });`, 'all-writes', "defer: ['loans']"],
+  loopOfSends: ["for (const each of flag) await queue.add('lent', each);", 'all-writes', 'defer: true'],
+  parallelSends: ["await Promise.all(flag.map((each) => queue.add('lent', each)));", 'all-writes'],
+  caughtSends: [
+    "try {\n    for (const each of flag) await queue.add('lent', each);\n  } catch (error) {\n    return 'failed';\n  }",
+    'all-writes',
+    'defer: true',
+    1,
+  ],
+  neededFirstSend: [`const job = await mail.add('lent', { id });\n  await job.getState();\n  ${add}`, 'gap'],
+  writeAfterSendInHelper: ['await enqueueAndMark(id);', 'all-writes', "holds: 'until-send'"],
+  undone: [
+    `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`,
+    'all-writes',
+    'withdraw: true',
+  ],
+  retried: [
+    `for (let n = 0; n < 3; n += 1) {\n    try {\n      ${add}\n      break;\n    } catch (error) {\n      logger.warn(error);\n    }\n  }`,
+    'gap',
+    'withdraw: true',
+  ],
+  logged: [`try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`, 'all-writes'],
+  caughtSynchronousSend: [
+    "try {\n    channel.sendToQueue('lent', Buffer.from(id));\n  } catch {\n    return 'failed';\n  }",
+    'all-writes',
+    '',
+    1,
+  ],
+  unawaitedPublisher: ['announceLater(id).catch(logger.error);', 'all-writes'],
+};
+
+const bodies = Object.fromEntries(Object.entries(cases).map(([name, [body]]) => [name, body]));
+const packages = ['bullmq', 'axios', 'amqplib'];
+
+function scopeOf(patch) {
+  const added = patch
+    .split(/^(?=diff --git)/m)
+    .filter((file) => file.startsWith('diff --git a/src/loans.js'))
+    .flatMap((file) => file.split('\n').filter((line) => line.startsWith('+')))
+    .join('\n');
+  return {
+    options: (added.match(/(?:defer|holds|withdraw): (?:\[.*?\]|[\w'-]+)/g) ?? []).join(', '),
+    commits: added.split('await commitSoFar()').length - 1,
+  };
+}
+
+describe('the default rewrite', async () => {
+  const { run } = await project(script(head, bodies), packages);
+  const { findings } = await run('scan');
+
+  it.each(Object.entries(cases))('%s', async (name, [, protection, options = '', commits = 0]) => {
+    const { rewrite } = findings.find(({ handler }) => handler.name === name);
+    expect(rewrite.protection).toBe(protection);
+    expect((rewrite.questions ?? []).map(({ id }) => id)).toEqual(
+      protection === 'gap' ? [`gap:src/loans.js:${name}`] : [],
+    );
+    const result = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
+    expect(result).toMatchObject({ outcome: 'dry-run', reasons: [] });
+    expect(scopeOf(result.patch)).toEqual({ options, commits });
+  });
+});
+
+it('states the protection from the code, and keeps a gap as a finding at outbox-only', async () => {
+  const { run, rewrite } = await project(script(head, { gap: bodies.gap, last: bodies.callBeforeLastWrite }), packages);
+  const states = async () => {
+    const { findings, safe } = await run('scan');
+    return [
+      ...findings
+        .filter(({ stage }) => stage !== 'legacy')
+        .map(({ stage, rewrite }) => `${stage} ${rewrite.protection}`),
+      ...safe.flatMap(({ protection }) => (protection === undefined ? [] : `safe ${protection}`)),
+    ];
+  };
+  await rewrite('gap', '--answer', 'gap:src/loans.js:gap=as-is');
+  await rewrite('last');
+  expect(await states()).toEqual(['dual-publish gap', 'dual-publish last-write']);
+  for (const name of ['gap', 'last']) await run('rewrite', name, '--to', 'outbox-only', '--force', 'test', '--write');
+  expect(await states()).toEqual(['outbox-only gap', 'safe last-write']);
+  const { handlers } = await run('status');
+  expect(handlers.filter(({ protection }) => protection !== undefined)).toMatchObject([
+    { name: 'gap', stage: 'outbox-only', protection: 'gap' },
+    { name: 'last', stage: 'outbox-only', protection: 'last-write' },
+  ]);
+});
+
+it('refuses outbox-only for code that needs the answer of the broker', async () => {
+  const { run, rewrite } = await project(script(head, { result: bodies.result }), packages);
+  await rewrite('result');
+  const { reasons } = await run('rewrite', 'result', '--to', 'outbox-only', '--force', 'test');
+  expect(reasons.map(({ code }) => code)).toEqual(['publish-result-used']);
+});
+
+it("asks where each call belongs after 'close', and takes a stored answer about a call for that", async () => {
+  const { run, read } = await project(script(head, { gap: bodies.gap }), packages);
+  const command = ['rewrite', 'gap', '--to', 'dual-publish'];
+  const { questions } = await run(...command, '--answer', 'gap:src/loans.js:gap=close');
+  expect(questions.map(({ choices }) => choices.map(({ value }) => value))).toEqual([['after', 'inside']]);
+  expect(questions[0].choices[0].text).toContain('If it fails, the messages after it are still sent.');
+  await run(...command, '--answer', `${questions[0].id}=after`, '--write');
+  expect(read('src/loans.js')).toContain("afterCommit(() => axios.post('/hook'))");
+  expect((await run('status')).redo).toBeUndefined();
+});
+
+it('names the scopes of earlier releases that have to be redone', async () => {
+  const { run, rewrite, read, write } = await project(script(head, { plain: add }), packages);
+  await rewrite('plain');
+  const released = read('src/loans.js').replace(/,\s*quiet: true/, '');
+  const reasons = async (text) => {
+    write('src/loans.js', text);
+    return ((await run('status')).redo ?? []).map(({ reason }) => reason);
+  };
+  expect(await reasons(released)).toEqual([]);
+  const caller =
+    "exports.book = async (id) => { try { await exports.plain(id); } catch { await db('loans').del(); } };";
+  expect(await reasons(released + caller)).toEqual([expect.stringContaining('may take back a write')]);
+  expect(await reasons(read('src/loans.js').replace('stage:', 'quiet: true, stage:'))).toEqual([]);
+  const moved = released
+    .replace(save, `${save} await afterCommit(() => axios.post('/hook'));`)
+    .replace('withOutbox,', 'withOutbox, afterCommit,');
+  write(
+    'src/outbox/index.js',
+    `${read('src/outbox/index.js')}\nexports.afterCommit = require('./runtime/scope').afterCommit;\n`,
+  );
+  expect(await reasons(moved)).toEqual([expect.stringContaining('was moved behind the commit')]);
+});
+
+it('takes a listener that starts in the next turn, and leaves its emitter and options as they are', async () => {
+  const listener = `import { EventEmitter2, OnEvent } from '@nestjs/event-emitter';
+@Injectable()
+export class Bridge {
+  constructor(@Inject('BUS') private readonly bus: ClientProxy) {}
+  @OnEvent('lent', { async: true })
+  async pass(id: number) {
+    this.bus.emit('lent', { id });
+  }
+}`;
+  const handlers = { emits: "this.events.emit('lent', id);", awaits: "await this.events.emitAsync('lent', id);" };
+  const { rewrite, read } = await project(nest('private readonly events: EventEmitter2', handlers, listener), [
+    ...nestPackages,
+    '@nestjs/event-emitter',
+  ]);
+  for (const name of ['Loans.emits', 'Loans.awaits']) expect((await rewrite(name)).reasons).toEqual([]);
+  for (const kept of ['{ async: true })', ...Object.values(handlers)]) expect(read('src/loans.ts')).toContain(kept);
+});
