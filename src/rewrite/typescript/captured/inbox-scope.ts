@@ -35,6 +35,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
+import { supports } from '../../../generate/code/api-level.js';
 import { hasTableCode } from '../../../generate/code/table-code.js';
 import { findForwardedTo } from './inbox/forwarding.js';
 import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
@@ -195,7 +196,10 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     ...(hasParts ? [`record: ${quoted(style, 'last')}`] : []),
     ...(onDuplicate === null ? [] : [`onDuplicate: () => ${onDuplicate}`]),
   ];
-  const withEvents = (inner: string): string => `() => withOutbox(${renderOptions(events, null, style)}, ${inner})`;
+  // Inside an inbox, `quiet` only keeps the id out of the body. It would also turn `commitSoFar` off.
+  const isQuiet = !hasParts && supports(context.workspace, context.service, 'quietScope');
+  const eventOptions = renderOptions(events, null, style).replace(/ }$/, isQuiet ? ', quiet: true }' : ' }');
+  const withEvents = (inner: string): string => `() => withOutbox(${eventOptions}, ${inner})`;
   const toCall = (inner: string): string => {
     const list = `{ ${options.join(', ')} }, ${events.length > 0 ? withEvents(inner) : inner}`;
     return resultType === null ? `withInbox(${list})` : `(withInbox<${resultType}>(${list}) as Promise<${resultType}>)`;
