@@ -55,6 +55,14 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       await expectItems('a', 'b');
     });
 
+    it('tells jobs with one id apart by their data, unless that id was recorded by itself', async () => {
+      const job = (at: string) => ({ id: at, name: 'warn', timestamp: 1, opts: {}, data: { ...message, at } });
+      for (const at of ['a', 'b', 'a']) await deliver(insert(at), { message: job(at) });
+      await deliver(insert('c'), { consumer: 'stock' });
+      await deliver(insert('x'), { consumer: 'stock', message: job('a') });
+      await expectItems('a', 'b', 'c');
+    });
+
     it('rolls the record back with the work, whatever names the database', async () => {
       for (const root of kit().queries.roots)
         await expect(deliver(failAfter(insert('x')), { database: () => root })).rejects.toBe(failure);

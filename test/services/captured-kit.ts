@@ -178,7 +178,8 @@ async function sendQuietly(trial: Trial, plain: readonly Arrival[]): Promise<voi
   const relayed = await trial.receive(messages.length);
   messages.forEach(({ id, delivery }, at) => {
     const [first, second, third] = [plain[at], sent[at], relayed[at]] as [Arrival, Arrival, Arrival];
-    const isBeside = JSON.stringify(delivery).includes(id);
+    // The MQTT broker of these tests speaks version 3, which drops a record's properties.
+    const isBeside = JSON.stringify(delivery).includes(id) && delivery.options?.['record'] !== 'MqttRecord';
     if (isBeside) expect(second.body).toEqual(first.body);
     else expect(bus.transport).toMatch(/^(?:redis-pubsub|eventbridge|nest|call)$/);
     if (String(third.body) !== String(second.body)) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
