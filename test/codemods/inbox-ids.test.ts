@@ -78,8 +78,6 @@ test('a wrapper passes on where a body came from, for as long as an inbox needs 
 test('the gates wait for each inbox that cannot read an id beside the body', async () => {
   const { cwd, run, read, edit, causes } = await project({ amqplib: '0.10' }, rabbit);
   await run('rewrite', 'ring', '--to', 'dual-publish', '--write');
-  if (!read('src/bells.js').includes('quiet'))
-    edit('src/bells.js', "stage: 'dual-publish'", "stage: 'dual-publish', quiet: true");
   await run('inbox', 'keep', '--write');
   expect(await causes()).toEqual([]);
   const { subscribers, ...scan } = await run('scan');
