@@ -98,7 +98,7 @@ const remedies: Readonly<Record<MissingId['cause'], string>> = {
   'no-room':
     "Its body is not a JSON object, so it has no place for one. Send an object, or mark the subscriber with '--idempotent <reason>'.",
   'no-scope':
-    "The id travels beside the body, and only a 'withInbox' in the subscriber reads it there. Run 'outboxify inbox' for it with '--undo --write', and again with '--form captured --write'. Keep its consumer name.",
+    "The id travels beside the body, and only a 'withInbox' in the subscriber reads it there. Take its inbox back with '--undo --write', run 'outboxify update --join --write', remove the service's 'form' from outboxify.json, and run 'outboxify inbox' again. Keep its consumer name.",
   'body-only':
     "The id travels beside the body, and 'withInbox' is given only the body. Give it the client's whole message; in Nest, '{ payload, context }' with the parameter of '@Ctx()' or '@RabbitRequest()'.",
   wrapper:
