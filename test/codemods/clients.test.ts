@@ -48,7 +48,7 @@ describe('Prisma', () => {
     'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\nmodel Order {\n  id Int @id\n}\n',
   };
   const head = "import { PrismaClient } from '@prisma/client';\n";
-  const move = 'await other.order.create({ data: order });\nawait db.order.delete({ where: order });';
+  const move = 'await db.order.delete({ where: order });\nawait other.order.create({ data: order });';
   const both = (make: (name: string) => string): string =>
     `export const db = ${make('live')};\nexport const other = ${make('archive')};`;
 
@@ -174,7 +174,7 @@ test("Kysely's objects for a schema are refused only beside another object", asy
 });
 
 test.each([
-  ['mysql2', 'query-unsupported'],
+  ['mysql2', 'gap?'],
   ['pg', ''],
 ])('a truncation as an option of Sequelize on %s', async (driver, verdict) => {
   const setup = `import { Sequelize } from 'sequelize';
@@ -193,7 +193,7 @@ export const statement = 'TRUNCATE orders';`;
     inline: verdict,
     constant: verdict,
     off: '',
-    raw: 'query-unsupported',
+    raw: 'gap?',
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { project, script } from './publish-kit.js';
+import { closedProject, script } from './publish-kit.js';
 
-// These tests are about verdicts. The oracle runs each default on a real database.
+// These tests are about the verdicts for a scope that is one transaction. The oracle runs each default on a real database.
 
 const head = `const { Queue } = require('bullmq');
 const axios = require('axios');
@@ -49,28 +49,28 @@ const cases = {
   storageRead: ['flag = await s3.send(new GetObjectCommand({ Key: id }));', /stays inside/],
   request: ["flag = await axios.get('/rates');", /stays inside/],
   requestOfRow: ['const url = `/loans/${id}`;\n  flag = await fetch(url);', 'external'],
-  notice: [mail, /is a notice/],
-  loggedNotice: [`try {\n    ${mail}\n  } catch (error) {\n    console.error(error);\n  }`, /is a notice/],
-  notices: ['await Promise.all(flag.map((to) => mailer.sendMail({ to })));', /is a notice/],
+  notice: [mail, 'external'],
+  loggedNotice: [`try {\n    ${mail}\n  } catch (error) {\n    console.error(error);\n  }`, 'external'],
+  notices: ['await Promise.all(flag.map((to) => mailer.sendMail({ to })));', 'external'],
   handledNotice: [`try {\n    ${mail}\n  } catch {\n    flag.hasBounced = true;\n  }`, 'external'],
   recordedNotice: [`${mail}\n  await db('mails').insert({ id });`, 'external'],
   changedArgument: [`${mail}\n  flag.address = null;`, 'external'],
   sharedNotice: ['await greet(id);', 'external'],
   queryInArgument: ['await remind(id);', 'external'],
   namedLikeNotice: ['await sendMail(id);', 'external'],
-  cacheClear: ['if (await redis.get(id)) await redis.del(id);', /clears a cache.*with the reads/],
+  cacheClear: ['if (await redis.get(id)) await redis.del(id);', 'external'],
   cacheReadBack: ['await redis.del(id);\n  flag = await redis.get(id);', 'external'],
   memory: ['if (byId[id]) delete byId[id];', /cache in memory/],
   wholeMemory: ['shelf = null;', /cache in memory/],
   memoryReadBack: ['delete byId[id];\n  flag = await findBook(id);', 'cache'],
   ping: ["await fetch('/refresh');", 'external'],
-  unawaited: ["axios.post('/hook', { id }).catch(console.error);", /Nothing waits/],
-  forEach: ['flag.forEach(async (url) => {\n    await axios.post(url);\n  });', /Nothing waits/],
+  unawaited: ["axios.post('/hook', { id }).catch(console.error);", 'external'],
+  forEach: ['flag.forEach(async (url) => {\n    await axios.post(url);\n  });', 'external'],
   settled: [
     "const results = await Promise.allSettled([axios.post('/hook'), db('books').first()]);\n  results.forEach((each) => console.log(each.status));",
     'external',
   ],
-  settledLast: ["await Promise.allSettled([axios.post('/hook'), queue.add('lent', { id })]);", /at most logged/],
+  settledLast: ["await Promise.allSettled([axios.post('/hook'), queue.add('lent', { id })]);", 'external'],
   synchronous: ["fs.writeFileSync(id, '');", 'external'],
   fillsIn: ['unknown.fill(flag);\n  console.log(flag.name);', 'external'],
   upload: ['await s3.send(new PutObjectCommand({ Key: id })).catch(console.error);', 'external'],
@@ -85,7 +85,7 @@ const cases = {
 describe('a call between a write and its publish', async () => {
   const bodies = Object.fromEntries(Object.entries(cases).map(([name, [body]]) => [name, `${body}\n  ${add}`]));
   const onlyUpdate = `exports.onlyUpdate = async function onlyUpdate(id) {\n  ${bodies.noRow}\n};`;
-  const { run, obstacles } = await project(script(`${head}\n${onlyUpdate}`, bodies), ['bullmq']);
+  const { run, obstacles } = await closedProject(script(`${head}\n${onlyUpdate}`, bodies), ['bullmq']);
   const rewrite = (name, ...flags) => run('rewrite', name, '--to', 'dual-publish', ...flags);
 
   it('is a question only where no choice keeps what the code does', async () => {
@@ -110,10 +110,8 @@ describe('a call between a write and its publish', async () => {
   });
 
   it('can be given another place than its default', async () => {
-    const usual = await rewrite('notice');
-    const [answer] = /external:\S+=inside/.exec(JSON.stringify(usual));
-    expect(usual.patch).toContain('afterCommit(() => mailer');
-    expect((await rewrite('notice', '--answer', answer)).patch).toMatch(/\+ +await mailer/);
+    const [answer] = /throw:\S+=roll-back/.exec(JSON.stringify(await rewrite('throws')));
+    expect((await rewrite('throws', '--answer', answer)).patch).toMatch(/withOutbox\((?![^]*keep: true)/);
   });
 
   it('has a recommended choice if it is asked about', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { project, script } from './publish-kit.js';
+import { closeGaps, closedProject, project, script } from './publish-kit.js';
 
 const head = `const { Queue } = require('bullmq');
 const axios = require('axios');
@@ -128,7 +128,13 @@ it('asks about an everyday call only if it can do harm', async () => {
     ...Object.entries(hazards).map(([name, [body, kind]]) => [name, `${body}\n  ${add}`, kind]),
     ...Object.entries(publishes).map((each) => each.flat()),
   ];
-  const { obstacles } = await project(script(head, Object.fromEntries(cases)), ['bullmq']);
+  const { cwd, obstacles } = await project(script(head, Object.fromEntries(cases)), ['bullmq']);
+  const waiting = ['signedUrl', 'cachedRequest', 'requestInHelper', 'requestByOptions', 'requestByConfig', 'body'];
+  expect(Object.entries(await obstacles()).filter(([, kind]) => kind !== '')).toEqual([
+    ...[...waiting, ...Object.keys(hazards)].map((name) => [name, 'gap']),
+    ['ownHook', expect.stringContaining('closure')],
+  ]);
+  closeGaps(cwd);
   expect(await obstacles()).toEqual(Object.fromEntries(cases.map(([name, , kind]) => [name, kind])));
 });
 
@@ -146,7 +152,7 @@ it("leaves a call in the code's own transaction, unless the scope changes what f
     ['rounds', `for (const round of id) { ${own(call)} } ${add}`, 'external'],
   ];
   const handlers = cases.map(([name, body]) => `exports.${name} = async function ${name}(id) { ${body} };`);
-  const { obstacles } = await project(script([head, ...handlers].join('\n'), {}), ['bullmq']);
+  const { obstacles } = await closedProject(script([head, ...handlers].join('\n'), {}), ['bullmq']);
   expect(await obstacles()).toEqual(Object.fromEntries(cases.map(([name, , kind]) => [name, kind])));
 });
 

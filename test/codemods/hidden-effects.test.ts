@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { project, script } from './publish-kit.js';
+import { closedProject, script } from './publish-kit.js';
 
 // These tests are about verdicts. test/services/oracle-concurrent.test.ts runs the cache and the unique keys on real databases.
 
@@ -33,7 +33,7 @@ function service(
   const handlers = Object.entries(bodies).map(
     ([name, body]) => `exports.${name} = async function ${name}(id, other) {\n  ${body}\n};`,
   );
-  return project(
+  return closedProject(
     {
       'package.json': JSON.stringify({ name: 'library', dependencies }),
       'migrations/001_loans.sql': 'CREATE TABLE loans (id int);',
@@ -58,7 +58,7 @@ async function touchIf(id) {
   await db('books').where({ id }).first();
   await redis.del(id);
 }`;
-  const [together, apart] = ['', 'redis.del=inside'];
+  const [together, apart] = ['redis.del=after,inside', 'redis.del=inside'];
   const cases: Cases = {
     direct: ['if (await redis.get(id)) await redis.del(id);', together],
     variable: [
@@ -81,7 +81,7 @@ async function touchIf(id) {
       together,
     ],
     helper: ['await touch(id);', together],
-    inMemory: ['if (memory.has(id)) memory.del(id);', together],
+    inMemory: ['if (memory.has(id)) memory.del(id);', 'memory.del=after,inside'],
     aroundQuery: [
       "const hit = await redis.get(id);\n  await db('books').first();\n  if (hit) await redis.del(id);",
       apart,
@@ -90,19 +90,19 @@ async function touchIf(id) {
     changesOuter: ['if (await redis.get(id)) {\n    await redis.del(id);\n    flag.push(id);\n  }', apart],
     payment: [
       'const paid = await stripe.charges.create({});\n  if (paid.ok) await redis.del(id);',
-      'stripe.charges.create=inside',
+      `stripe.charges.create=inside ${together}`,
     ],
   };
   const packages = ['bullmq', 'ioredis', 'node-cache', 'stripe'];
 
   it('can wait for the commit only together with that read', async () => {
-    expect(await choicesOf(await project(script(head, bodiesOf(cases)), packages))).toEqual(expectedOf(cases));
+    expect(await choicesOf(await closedProject(script(head, bodiesOf(cases)), packages))).toEqual(expectedOf(cases));
   });
 
   it('is deferred in a rewrite that passes its verification and can be undone', async () => {
     const { helper, inMemory, parallel } = bodiesOf(cases);
     const files = script(head, { lend: [helper, inMemory, parallel].join('\n  ').replace(add, '').replace(add, '') });
-    const { agree, stages, run, read } = await project(files, packages);
+    const { agree, stages, run, read } = await closedProject(files, packages);
     await agree('lend');
     expect(await stages()).toEqual(['lend dual-publish']);
     expect(read('src/loans.js').match(/afterCommit\([^{]*\{\s*.*\.(?:get|has|keys)\(/g)).toHaveLength(3);
@@ -115,7 +115,7 @@ const sequelize = `const { Sequelize } = require('sequelize');
 const db = new Sequelize('postgres://127.0.0.1/library');
 const loans = db.define('loan', {});`;
 
-it('defers a request in a callback of a helper, or asks about it', async () => {
+it('asks about a request in a callback of a helper, and defers it on request', async () => {
   const helpers = {
     rows: 'const hooks = await loan.getHooks(); hooks.forEach(async (hook) => { await axios.post(hook.url); });',
     mapped: 'const hooks = await loan.getHooks(); await Promise.all(hooks.map((hook) => axios.post(hook.url)));',
@@ -137,10 +137,9 @@ it('defers a request in a callback of a helper, or asks about it', async () => {
     bodies,
     ['sequelize', 'pg', 'axios'],
   );
-  expect(await obstacles()).toEqual(
-    Object.fromEntries(Object.keys(helpers).map((name) => [name, name === 'rows' ? '' : 'external'])),
-  );
-  expect((await rewrite('rows')).patch).toMatch(/afterCommit\([^;]*hooks.forEach/);
+  expect(await obstacles()).toEqual(Object.fromEntries(Object.keys(helpers).map((name) => [name, 'external'])));
+  const [{ id }] = (await rewrite('rows')).questions;
+  expect((await rewrite('rows', '--answer', `${id}=after`)).patch).toMatch(/afterCommit\(\(\) => axios.post/);
 });
 
 it('retries the writes of a model, and not those of an instance, whatever their names', async () => {
@@ -169,7 +168,7 @@ it('counts inserts that can meet on a key as a deadlock', async () => {
     unseen: 'deadlock',
     notes: '',
   };
-  const { obstacles } = await project(
+  const { obstacles } = await closedProject(
     {
       ...script(queue, Object.fromEntries(Object.keys(tables).map((table) => [table, insert(table)]))),
       'schema.sql': `CREATE TABLE tags (id serial PRIMARY KEY, name text UNIQUE);
@@ -214,13 +213,13 @@ describe('code that expects a message in the broker', () => {
       parentField: ["await queue.add('lent', { parent: { id } }, { delay: 5 });", ''],
     };
     const head = `${queue}\nconst waitFor = (job) => job.moveToWaitingChildren('token');`;
-    const { obstacles } = await project(script(head, bodiesOf(cases, '')), ['bullmq']);
+    const { obstacles } = await closedProject(script(head, bodiesOf(cases, '')), ['bullmq']);
     expect(await obstacles()).toEqual(expectedOf(cases));
   });
 
   it('is refused under an inbox', async () => {
     const head = `${queue}\nnew Worker('parents', async function split(flag) {\n const { id } = flag.data;\n await db('loans').insert({ id });\n ${child}\n});`;
-    const { run } = await project(script(head, {}), ['bullmq']);
+    const { run } = await closedProject(script(head, {}), ['bullmq']);
     await run('migration', 'inbox', '--write');
     expect(JSON.stringify(await run('inbox', 'split'))).toEqual(refused);
   });
@@ -229,9 +228,10 @@ describe('code that expects a message in the broker', () => {
     const head = `${queue}
 const mails = new Queue('mails');
 exports.route = async (id) => { await exports.lend(id); return queue.getJob(id); };`;
-    const { rewrite, run } = await project(script(head, { lend: add, other: `${add}\n  await mails.getJob(id);` }), [
-      'bullmq',
-    ]);
+    const { rewrite, run } = await closedProject(
+      script(head, { lend: add, other: `${add}\n  await mails.getJob(id);` }),
+      ['bullmq'],
+    );
     const toOutboxOnly = async (name: string) => {
       await rewrite(name);
       return (await run('rewrite', name, '--to', 'outbox-only', '--force', 'test')).reasons.map(({ code }) => code);
@@ -248,7 +248,7 @@ it('says that fields which it cannot see are stored in plain text', async () => 
     row: "const [user] = await db('users').where({ id });\n  await queue.add('lent', { user });",
     listed: 'await tell({ id, title: flag.title });',
   };
-  const { run } = await project(script(`${queue}\nconst tell = (data) => queue.add('told', data);`, bodies), [
+  const { run } = await closedProject(script(`${queue}\nconst tell = (data) => queue.add('told', data);`, bodies), [
     'bullmq',
   ]);
   const noted = [];

@@ -17,12 +17,15 @@ function handler(name: string, body: string, event = "'booked'"): string {
   return `export async function ${name}(id) {\n${body}\nawait queue.add(${event}, { id });\n}`;
 }
 
-async function open(...parts: readonly string[]) {
+const open = (...parts: readonly string[]) => openWith({}, parts);
+const openClosed = (...parts: readonly string[]) => openWith({ gap: 'close' }, parts);
+
+async function openWith(answers, parts: readonly string[]) {
   const workspace = memoryWorkspace({
     'package.json': JSON.stringify({ name: 'ferry', dependencies: { pg: '8', bullmq: '5' } }),
     'src/index.ts': [head, ...parts].join('\n'),
   });
-  const config = completeConfig(defaultConfig, workspace);
+  const config = completeConfig({ ...defaultConfig, answers }, workspace);
   const analysis = analyse(workspace, config);
   const previewOf = await createPreview(analysis, { workspace, config });
   return (name: string) => previewOf(analysis.result.findings.find((each) => each.handler.name === name));
@@ -39,8 +42,10 @@ test.each([
     `async function save(id) { ${write.repeat(30)} } async function call(id) { await pool.query('SELECT 1'); ${'await http.post(id);'.repeat(30)} }`,
     `if (id) { ${'await save(id);'.repeat(30)} } else { ${'await call(id);'.repeat(30)} }`,
   ],
-])('each span that %s is refused, and the next one is planned', async (fault, helpers, body) => {
-  const plan = await open(helpers, handler('book', body), handler('rebook', body), handler('hold', write));
+])('one transaction that %s is refused, and the next one is planned', async (fault, helpers, body) => {
+  const parts = [helpers, handler('book', body), handler('rebook', body), handler('hold', write)];
+  expect((await open(...parts))('book')).toMatchObject({ protection: expect.any(String) });
+  const plan = await openClosed(...parts);
   const message = expect.stringMatching(new RegExp(String.raw`\(src/index.ts:\d+\) ${fault}.* Split it`));
   for (const name of ['book', 'rebook']) expect(plan(name).reasons).toEqual([{ code: 'span-too-large', message }]);
   expect(plan('hold').possible).toBe(true);
@@ -48,7 +53,7 @@ test.each([
 
 test('a query that is built from itself many times is still read', async () => {
   const built = `let query = { text: 'VACUUM seats' }; ${'if (id) query = { ...query, id };'.repeat(30)}`;
-  const plan = await open(handler('book', `${built} ${write} await pool.query(query);`));
+  const plan = await openClosed(handler('book', `${built} ${write} await pool.query(query);`));
   expect(plan('book').reasons.map(({ code }) => code)).toContain('query-unsupported');
 });
 

@@ -57,8 +57,10 @@ test('no call moves into a send, and no commit goes where a copy or a catch woul
   for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
   for (const name of Object.keys(subscribers))
     expect.soft(choicesOf(await run('inbox', name)).includes('commit-before'), name).toBe(name === 'plain');
-  expect.soft(choicesOf(await run('rewrite', 'declines', '--to', 'dual-publish'))).toEqual(['after', 'inside']);
-  const overlaps = ['rewrite', 'overlaps', '--to', 'dual-publish'];
+  expect
+    .soft(choicesOf(await run('rewrite', 'declines', '--to', 'dual-publish', '--answer', 'gap=close')))
+    .toEqual(['after', 'inside']);
+  const overlaps = ['rewrite', 'overlaps', '--to', 'dual-publish', '--answer', 'gap=close'];
   expect.soft(choicesOf(await run(...overlaps))).toEqual(['after', 'inside']);
   const { stdout, stderr } = await outboxify([...overlaps, '--answer', 'external:src/orders.js:overlaps:fetch=after'], {
     cwd,
@@ -112,7 +114,7 @@ export async function place(order: object) {
   expect
     .soft(JSON.parse((await rewrite('--format', 'json')).stdout).questions)
     .toMatchObject([{ id: 'client:orders:bullmq-pro' }]);
-  const { stdout, stderr } = await rewrite('--answer', 'client:orders:bullmq-pro=by-hand');
+  const { stdout, stderr } = await rewrite('--answer', 'client:orders:bullmq-pro=by-hand', '--answer', 'gap=close');
   expect.soft(stdout + stderr).toContain("may no longer reach 'throw new Error('final');'");
   const specifiers = readFileSync(path.join(cwd, 'src/orders.ts'), 'utf8').match(/(?<=from ').*(?=')/g);
   expect(specifiers).toContain('@/outbox');

@@ -3,6 +3,19 @@ import path from 'node:path';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 
+/** Like `project`, for the rules of a scope that is one transaction: every handler has the answer `close`. */
+export async function closedProject(files: Readonly<Record<string, string>>, packages: readonly string[]) {
+  const made = await project(files, packages);
+  closeGaps(made.cwd);
+  return made;
+}
+
+export function closeGaps(cwd: string): void {
+  const file = path.join(cwd, 'outboxify.json');
+  const config = JSON.parse(readFileSync(file, 'utf8'));
+  writeFileSync(file, JSON.stringify({ ...config, answers: { ...config.answers, gap: 'close' } }, null, 2));
+}
+
 export async function project(files: Readonly<Record<string, string>>, packages: readonly string[]) {
   const dependencies = Object.fromEntries(['knex', 'pg', ...packages].map((name) => [name, '*']));
   const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files });

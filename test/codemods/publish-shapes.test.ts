@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { kafka, nest, nestHead, nestPackages, project, script } from './publish-kit.js';
+import { closedProject, kafka, nest, nestHead, nestPackages, script } from './publish-kit.js';
 
 // What the generated code does at run time is in test/services/publish-shapes.test.ts.
 
 test('an observer may log and settle a promise, and the scope treats the error as it did', async () => {
   const emit = (name: string, observer: string): string => `this.bus.emit('${name}', { id }).subscribe(${observer})`;
   const promised = (name: string, observer: string): string => `new Promise((ok, no) => { ${emit(name, observer)}; })`;
-  const { obstacles, rewrite, read } = await project(
+  const { obstacles, rewrite, read } = await closedProject(
     nest("@Inject('BUS') private readonly bus: ClientProxy", {
       logs: `${emit('a', '{ error: (error) => this.logger.error(error.message) }')};`,
       rejects: `await ${promised('b', '{ next: ok, error: no }')};`,
@@ -31,14 +31,14 @@ test('a guarded observable is not replaced by the promise of a deferred block', 
   const files = nest("@Inject('BUS') private readonly bus: ClientProxy", { guarded: 'this.tell(id).subscribe();' });
   const tell = "tell(id: number) { if (!this.bus) throw new Error('none'); return this.bus.emit('a', { id }); }";
   files['src/loans.ts'] = files['src/loans.ts'].replace('async guarded', `${tell}\n  async guarded`);
-  const { agree, read } = await project(files, nestPackages);
+  const { agree, read } = await closedProject(files, nestPackages);
   await agree('Loans.guarded');
   expect(read('src/loans.ts')).toContain('return capture(nestBus, this.bus).emit(');
 });
 
 test("a job's id may be kept, and any result may be logged", async () => {
   const add = (options = '{}'): string => `await queue.add('remind', { id }, ${options})`;
-  const { obstacles, rewrite } = await project(
+  const { obstacles, rewrite } = await closedProject(
     script(
       `const { Queue } = require('bullmq');
 const queue = new Queue('reminders');
@@ -68,7 +68,7 @@ async function remindWithId(id) { const job = await queue.add('remind', { id });
 
 test('publishes of one type keep their own ways to treat an error, and can be undone', async () => {
   const lend = 'await tell(process.env.A, { id });\n  tell(process.env.B, { id }).catch(console.error);';
-  const { rewrite, read, run, stages } = await project(script(kafka, { lend }), ['kafkajs']);
+  const { rewrite, read, run, stages } = await closedProject(script(kafka, { lend }), ['kafkajs']);
   const before = read('src/loans.js');
   await rewrite('lend');
   expect(read('src/loans.js')).toContain("sendAs('unawaited', () => tell(process.env.B, { id })).catch(");
@@ -78,7 +78,7 @@ test('publishes of one type keep their own ways to treat an error, and can be un
 });
 
 test('generated code of an earlier release gets no rewrite that it cannot run', async () => {
-  const { rewrite, read, write, obstacles } = await project(
+  const { rewrite, read, write, obstacles } = await closedProject(
     script(`${kafka}\nconst AWS = require('aws-sdk');\nconst sns = new AWS.SNS();`, {
       plain: "await tell('a', { id });",
       mixed: "await tell('b', { id });\n  void tell('b', { id });",
@@ -93,7 +93,7 @@ test('generated code of an earlier release gets no rewrite that it cannot run', 
 });
 
 test('each destination or routing key that the source shows gets its route', async () => {
-  const { rewrite, read, stages } = await project(
+  const { rewrite, read, stages } = await closedProject(
     {
       ...script(
         `${kafka}
@@ -130,7 +130,7 @@ exports.move = () => { exports.moving = process.env.TOPIC; };`,
 });
 
 test('a client is followed through constructors, and asked for where that fails', async () => {
-  const { obstacles, rewrite, read, run } = await project(
+  const { obstacles, rewrite, read, run } = await closedProject(
     {
       ...nest(
         "private north: North, private south: South, private some: Desk, private kept: Kept, private late: Late, @Inject('OWN') private own: ClientProxy",
@@ -177,7 +177,7 @@ abstract class Ground extends Desk { constructor(given: ClientProxy) { super(0, 
 
 test('both versions of the AWS SDK are captured, also with the input or the command in a variable', async () => {
   const input = "{ QueueUrl: 'https://sqs/loans', MessageBody: JSON.stringify({ id }) }";
-  const { obstacles } = await project(
+  const { obstacles } = await closedProject(
     script(
       `const SQS = require('aws-sdk/clients/sqs');
 const { SNSClient, PublishCommand } = require('@aws-sdk/client-sns');
@@ -202,7 +202,7 @@ const sns = new SNSClient();`,
 });
 
 test('the flush of a buffer that requests share is not captured', async () => {
-  const { obstacles } = await project(
+  const { obstacles } = await closedProject(
     script(
       `${kafka}
 const waiting = [];
@@ -254,6 +254,6 @@ function connect(url) {
 const redis = connect(process.env.EVENTS);
 ${other}`;
   const files = script(head, { lend: "await redis.publish('loans', JSON.stringify({ id }));" });
-  const { notes } = await (await project(files, ['ioredis'])).rewrite('lend');
+  const { notes } = await (await closedProject(files, ['ioredis'])).rewrite('lend');
   expect(/--answer (\w+)/.exec(notes.join())?.[1] ?? '').toBe(expected);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { kafka, nest, nestPackages, project, save, script } from './publish-kit.js';
+import { closedProject, kafka, nest, nestPackages, save, script } from './publish-kit.js';
 
 // What the generated code does at run time is in test/services/repeated-calls.test.ts.
 
@@ -14,7 +14,7 @@ const idOf = (job) => job.id;
 const finish = (job) => job.waitUntilFinished();
 exports.callers = [async () => { await exports.unread(1); }, async () => finish(await exports.waited(1)),
   async () => (await exports.boxed(1)).job.finished()];`;
-  const { obstacles, agree } = await project(
+  const { obstacles, agree } = await closedProject(
     script(head, {
       unread: 'return remind(id);',
       waited: 'return remind(id);',
@@ -38,7 +38,7 @@ test("a wrapper's work with its job stays outside the send, whichever handler co
   const head = `${bullmq}
 async function logged(id) { const job = await queue.add('a', { id }); console.log(job.id); return job; }
 async function finished(id) { const job = await queue.add('a', { id }); await job.waitUntilFinished(); }`;
-  const { obstacles, agree } = await project(
+  const { obstacles, agree } = await closedProject(
     script(head, {
       ignores: 'await logged(id);',
       keeps: 'return (await logged(id)).id;',
@@ -57,7 +57,7 @@ let channel;
 const link = {};
 require('amqplib').connect('').then(async (made) => { link.channel = channel = await made.createConfirmChannel(); });
 async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
-  const { obstacles, agree, read, stages } = await project(
+  const { obstacles, agree, read, stages } = await closedProject(
     script(head, {
       logs: `channel.${send(', {}, (error) => { if (error) console.error(error); }')};`,
       confirms: `await new Promise((ok, no) => { channel.${send(', {}, (error) => (error ? no(error) : ok())')}; });`,
@@ -84,7 +84,7 @@ async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
 test('a later write is asked about only if it can depend on the send', async () => {
   const head = `${bullmq}
 async function attempt(id) { try { await remind(id); return true; } catch (error) { console.error(error); return false; } }`;
-  const { obstacles } = await project(
+  const { obstacles } = await closedProject(
     script(head, {
       branch: `if (flag) await remind(id);\nelse { ${save} await remind(id); }`,
       ignored: `await attempt(id);\n${save}`,
@@ -106,7 +106,7 @@ async function attempt(id) { try { await remind(id); return true; } catch (error
 });
 
 test('a job may be removed before its replacement is added, but only ahead of the commit', async () => {
-  const { run, obstacles } = await project(
+  const { run, obstacles } = await closedProject(
     script(bullmq, {
       replaces: 'await queue.remove(id);\nawait remind(id);',
       follows: 'await remind(id);\nawait queue.remove(id);\nawait remind(id);',
@@ -122,7 +122,7 @@ test('handlers that share the name of an event get a route each, and a secret is
   const head = `${bullmq}\n${kafka}
 const mails = new Queue('Reminders');
 async function twice(id) { await tell('x', { id }); await tell('x', { id }).catch(console.error); }`;
-  const { obstacles, agree, read, stages } = await project(
+  const { obstacles, agree, read, stages } = await closedProject(
     script(head, {
       first: 'await remind(id);',
       second: "await mails.add('remind', { id, tokenCount: 1 });",
@@ -146,7 +146,7 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
 });
 
 test('one event goes to two clients on a route each', async () => {
-  const { agree, obstacles, read, write, run } = await project(
+  const { agree, obstacles, read, write, run } = await closedProject(
     nest("@Inject('BUS') private bus: ClientProxy, @Inject('BUS_2') private other: ClientProxy", {
       one: "this.other.emit('lent', { id });",
       piped: "await this.bus.emit('due', { id }).pipe(timeout(5)).toPromise();",
@@ -169,7 +169,7 @@ test('one event goes to two clients on a route each', async () => {
 });
 
 test('a client without a bus is repeated, and a wrapper around any other is captured at its entry', async () => {
-  const { obstacles, agree, read, stages } = await project(
+  const { obstacles, agree, read, stages } = await closedProject(
     {
       ...script(
         "const { inngest, boss, stream, connects, asks } = require('./bus');\nconst { tasks } = require('@trigger.dev/sdk/v3');",

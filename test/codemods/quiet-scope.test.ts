@@ -9,6 +9,9 @@ const amqp = require('amqplib');
 const queue = new Queue('loans');
 const mail = new Queue('mail');
 const logger = console;
+const mailer = require('nodemailer').createTransport({});
+const redis = new (require('ioredis'))();
+const letter = {};
 const byId = new Map();
 let channel;
 let tail = Promise.resolve();
@@ -47,6 +50,10 @@ const cases = {
   loopOfWrites: [`for (const each of flag) await db('books').insert(each);\n  ${add}`, 'last-write'],
   unawaitedWrite: [`db('books').insert({ id }).then(logger.info);\n  ${add}`, 'last-write'],
   ownTransaction: [`await db.transaction((trx) => trx('books').insert({ id }));\n  ${add}`, 'last-write'],
+  cacheRead: [`flag = await redis.get(id);\n  ${add}`, 'all-writes'],
+  notice: [`await mailer.sendMail({ to: flag.address });\n  ${add}`, 'all-writes'],
+  sharedNotice: [`letter.to = flag;\n  await mailer.sendMail({ ...letter });\n  ${add}`, 'gap', '', 1],
+  changedNotice: [`await mailer.sendMail({ to: flag.address });\n  flag.address = '';\n  ${add}`, 'gap', '', 1],
   gap: [`${call}\n  ${add}`, 'gap', '', 1],
   twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap', '', 1],
   optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'gap', '', 1],
@@ -66,11 +73,11 @@ const cases = {
   undone: [
     `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`,
     'all-writes',
-    'withdraw: true',
+    "holds: 'until-send', withdraw: true",
   ],
   retried: [
     `for (let n = 0; n < 3; n += 1) {\n    try {\n      ${add}\n      break;\n    } catch (error) {\n      logger.warn(error);\n    }\n  }`,
-    'gap',
+    'all-writes',
     'withdraw: true',
   ],
   logged: [`try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`, 'all-writes'],
@@ -78,6 +85,12 @@ const cases = {
     "try {\n    channel.sendToQueue('lent', Buffer.from(id));\n  } catch {\n    return 'failed';\n  }",
     'all-writes',
     '',
+    1,
+  ],
+  caughtSynchronousSends: [
+    "try {\n    channel.sendToQueue('lent', Buffer.from(id));\n    channel.sendToQueue('due', Buffer.from(id));\n  } catch {\n    return 'failed';\n  }",
+    'all-writes',
+    'defer: true',
     1,
   ],
   unawaitedPublisher: ['announceLater(id).catch(logger.error);', 'all-writes'],

@@ -167,8 +167,11 @@ describe('@WithOutbox', () => {
       method('async make()', save, publish),
       method('async order()', save, 'await this.make();', publish.replace('loomTransaction.made', 'ordered')),
     );
-    for (const name of ['make', 'order']) await write('rewrite', name, '--to', 'dual-publish');
-    expect(read().match(/(?<=events: \(\) => ).*\]/g)).toEqual(['[loomTransactionMadeRoute]', '[orderedRoute]']);
+    for (const name of ['make', 'order']) await write('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
+    expect(read().match(/(?<=events: (?:\(\) => )?)\[.*?\]/g)).toEqual([
+      '[loomTransactionMadeRoute]',
+      '[orderedRoute]',
+    ]);
     expect(await stages()).not.toContain('legacy');
   });
 

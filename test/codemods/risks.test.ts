@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { kafka, project, script } from './publish-kit.js';
+import { closedProject, kafka, script } from './publish-kit.js';
 
 const send = "await tell('lent', { id });";
 const count = "flag = await db('loans').count();";
 const mark = "await db('loans').where({ id }).update({ isSent: true });";
 const check = "if (flag) throw new Error('late');";
 const lend = ['rewrite', 'lend', '--to', 'dual-publish'];
-const library = (handlers: Record<string, string>) => project(script(kafka, handlers), ['kafkajs']);
+const library = (handlers: Record<string, string>) => closedProject(script(kafka, handlers), ['kafkajs']);
 
 test('a list of risks is accepted by its id, until it changes', async () => {
   const { cwd, run, read, write, rewrite, stages } = await library({ lend: count + send + mark, renew: count + send });
@@ -24,7 +24,7 @@ test('a list of risks is accepted by its id, until it changes', async () => {
   write('src/loans.js', `\n\n${source}`);
   await rewrite('lend', '--accept', risks.id);
   expect(await stages()).toContain('lend dual-publish');
-  expect(Object.values(JSON.parse(read('outboxify.json')).answers).sort()).toEqual(['commit-first', 'miss']);
+  expect(Object.values(JSON.parse(read('outboxify.json')).answers).sort()).toEqual(['close', 'commit-first', 'miss']);
 });
 
 test('a value that is no choice is rejected, and an answer that is not used is named', async () => {
@@ -67,7 +67,7 @@ test('on MySQL, only a scope that reads is READ COMMITTED', async () => {
   files['src/db.js'] = files['src/db.js'].replace("'pg'", "'mysql2'");
   files['package.json'] = JSON.stringify({ dependencies: { knex: '*', mysql2: '*', kafkajs: '*' } });
   files['compose.yml'] = 'services:\n  db:\n    image: mysql:8\n';
-  const { rewrite } = await project(files, []);
+  const { rewrite } = await closedProject(files, []);
   const isSet = async (name: string) => (await rewrite(name)).notes.join().includes('READ COMMITTED');
   expect([await isSet('lend'), await isSet('renew')]).toEqual([false, true]);
 });
@@ -78,7 +78,7 @@ new Worker('loans', async function onLoan({ data: { id } }) {
   await db('loans').insert({ id });
   if ((await db('loans').count()) > 3) await db('holds').insert({ id });
 });`;
-  const { cwd, run } = await project(script(subscriber, {}), ['bullmq']);
+  const { cwd, run } = await closedProject(script(subscriber, {}), ['bullmq']);
   await run('migration', 'inbox', '--write');
   const { risks } = await run('inbox', 'onLoan', '--write');
   expect((await outboxify(['inbox', 'onLoan'], { cwd })).stdout).toContain(`--accept ${risks.id}`);
@@ -97,7 +97,7 @@ new Worker('loans', async function onLoan({ data: { id } }) {
   await upload.done();
   await db('holds').insert({ id });
 });`;
-  const { run } = await project(script(subscriber, {}), ['bullmq', '@aws-sdk/lib-storage']);
+  const { run } = await closedProject(script(subscriber, {}), ['bullmq', '@aws-sdk/lib-storage']);
   await run('migration', 'inbox', '--write');
   expect((await run('inbox', 'onLoan')).questions).toMatchObject([{ id: expect.stringMatching(/^external:/) }]);
 });

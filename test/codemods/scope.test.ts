@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { readTree, root } from './harness.js';
+import { closeGaps } from './publish-kit.js';
 
 // What the rewritten code does is the oracle's matter. These tests are about verdicts, answers and stages.
 
@@ -46,6 +47,13 @@ exports.enqueue = (data) => queue.add('send', data);
   if (setUp !== null) await run('migration', 'outbox', '--write', ...setUp);
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
+}
+
+/** For the rules of a scope that is one transaction. */
+async function closedService(...args: Parameters<typeof service>) {
+  const made = await service(...args);
+  closeGaps(made.cwd);
+  return made;
 }
 
 const save = "await db('orders').insert(order);";
@@ -146,18 +154,18 @@ test('a question is listed by scan, checked, and its answer is kept', async () =
   const { rewrite } = (await run('scan')).findings[0];
   expect(rewrite).toMatchObject({ possible: false, reasons: [] });
   const [{ id, choices }] = rewrite.questions;
-  expect(choices.map(({ value }) => value)).toEqual(['after', 'inside']);
+  expect(choices.map(({ value }) => value)).toEqual(['as-is', 'close']);
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--write'];
   expect(await run(...command)).toMatchObject({ code: 1, outcome: 'refused', questions: [{ id }] });
   expect((await outboxify([...command, '--answer', `${id}=later`], { cwd })).code).toBe(2);
-  expect((await run(...command, '--answer', `${id}=after`)).outcome).toBe('written');
-  expect(JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8')).answers).toEqual({ [id]: 'after' });
+  expect((await run(...command, '--answer', `${id}=as-is`)).outcome).toBe('written');
+  expect(JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8')).answers).toEqual({ [id]: 'as-is' });
   expect(await stages()).toEqual(['place dual-publish']);
 });
 
 test('one answer serves every handler that reaches a call, and an answer for one handler still counts', async () => {
   const calling = `(order) {\nawait exports.insert(order);\nawait announce(order);\n}`;
-  const { run } = await service({
+  const { run } = await closedService({
     place: calling,
     renew: calling,
     copy: calling,
@@ -365,7 +373,19 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     }),
   };
   const handlers = Object.fromEntries(Object.entries(expected).map(([name, [body]]) => [name, body]));
-  const { run } = await service(handlers, isJoined ? [] : unjoined);
+  const { cwd, run } = await service(handlers, isJoined ? [] : unjoined);
+  if (isJoined) {
+    const verdicts = (await run('scan')).findings.map(({ handler, rewrite: { reasons, questions = [] } }) => [
+      handler.name,
+      [...reasons.map(({ code }) => code), ...questions.map(({ id }) => id.split(':')[0])].join(' '),
+    ]);
+    // A quiet scope has an answer to all others, at worst a gap.
+    expect(Object.fromEntries(verdicts.filter(([, verdict]) => !/^(?:gap)?$/.test(verdict)))).toEqual({
+      marksSent: 'order',
+      publishedByTimer: 'write-in-closure',
+    });
+  }
+  closeGaps(cwd);
   const { findings } = await run('scan');
   for (const [name, [, verdict]] of Object.entries(expected)) {
     const { reasons, questions = [] } = findings.find(({ handler }) => handler.name === name).rewrite;
@@ -386,7 +406,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
 test('work that can deadlock is repeated only if it has no other effect, and a slow call gets more time', async () => {
   const move =
     "await db('stock').where({ id: order.from }).decrement('n');\nawait db('stock').where({ id: order.to }).increment('n');";
-  const { run, file } = await service({
+  const { run, file } = await closedService({
     pure: between(move),
     counts: between(`${move}\norder.moves += 1;`),
     collects: between(`${move}\norder.log.push(1);`),
@@ -452,7 +472,10 @@ Order.afterCreate(async () => {\n${body}\n});
 exports.place = async function place(order) {\nawait Order.create(order);\nawait queue.add('placed', order);\n};\n`,
   });
   await outboxify(['migration', 'outbox', '--write', '--tool', 'sql'], { cwd });
-  const { stdout } = await outboxify(['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'], { cwd });
+  const command = ['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'];
+  const quiet = JSON.parse((await outboxify(command, { cwd })).stdout);
+  expect((quiet.questions ?? []).map(({ id }) => id.split(':')[0])).toEqual(body.includes('Audit') ? [] : ['gap']);
+  const { stdout } = await outboxify([...command, '--answer', 'gap=close'], { cwd });
   const { reasons = [], questions = [], patch } = JSON.parse(stdout);
   expect(questions.length > 0 ? questions.map(({ id }) => id.split(':')[0]) : reasons.map(({ code }) => code)).toEqual(
     verdicts,
@@ -462,7 +485,7 @@ exports.place = async function place(order) {\nawait Order.create(order);\nawait
 });
 
 test('a call is not deferred if it may change what the span uses, or if its variables change', async () => {
-  const { run } = await service({
+  const { run } = await closedService({
     changes: `(order) {\n${save}\nawait order.recalculate();\nawait announce(order);\n}`,
     reads: `(order) {\nlet step = 1;\n${save}\nawait axios.post('/audit', step);\nstep = 2;\nawait announce(order);\n}`,
   });
@@ -473,7 +496,7 @@ test('a call is not deferred if it may change what the span uses, or if its vari
 });
 
 test('a refusal has all of its reasons and a snippet, and touches no file', async () => {
-  const { cwd, run } = await service({
+  const { cwd, run } = await closedService({
     place: `(order) {\n${save}\nawait db('log').truncate();\nreturn (await enqueue(order)).timestamp;\n}`,
   });
   const before = readTree(cwd);

@@ -1,14 +1,13 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { diffLines } from 'diff';
 import { format } from 'prettier';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { kafka, project, save, script } from './publish-kit.js';
+import { closedProject, kafka, project, save, script } from './publish-kit.js';
 
 const tell = "await tell('lent', { id });";
 
-test('a long span has a short diff that Prettier accepts, and is undone', async () => {
+test('a long span is indented as Prettier does it, and is undone', async () => {
   const pretty = (text: string) => format(text, { parser: 'babel' });
   const files = script(kafka, { lend: `${'console.log(id);\n'.repeat(60)}${tell}` });
   const original = await pretty(files['src/loans.js']);
@@ -20,8 +19,7 @@ test('a long span has a short diff that Prettier accepts, and is undone', async 
   symlinkSync(path.resolve('node_modules/prettier'), path.join(cwd, 'node_modules/prettier'), 'junction');
   expect((await rewrite('lend')).reasons).toEqual([]);
   const after = read('src/loans.js');
-  const changed = diffLines(original, after).filter(({ added, removed }) => added || removed);
-  expect(changed.reduce((sum, { count }) => sum + count, 0)).toBeLessThan(30);
+  expect(after).not.toContain('prettier-ignore');
   expect(await pretty(after)).toBe(after);
   expect(await stages()).toEqual(['lend dual-publish']);
   expect((await run('rewrite', 'lend', '--to', 'outbox-only', '--force', 'a test', '--write')).reasons).toEqual([]);
@@ -43,7 +41,7 @@ test('rounds share a scope only if an event needs a write from outside its round
     earlier: `const [row] = await db('rows').insert({ id });${loop(`${round}await tell(copy, { row });`)}`,
     summary: loop(round + told) + tell,
   };
-  const { agree, read, stages } = await project(script(kafka, handlers), ['kafkajs']);
+  const { agree, read, stages } = await closedProject(script(kafka, handlers), ['kafkajs']);
   for (const name of Object.keys(handlers)) await agree(name);
   expect(await stages()).toEqual(Object.keys(handlers).map((name) => `${name} dual-publish`));
   const divided = read('src/loans.js')
@@ -82,14 +80,15 @@ async function nest(id, isInner) { await db('notes').insert({ id }); if (isInner
   const calls = { free: "note(id, 'free')", paid: "note(id, 'paid')", open: 'note(id, flag)', nested: 'nest(id)' };
   const handlers = Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, `await ${call};${tell}`]));
   const { obstacles } = await project(script(head, handlers), ['kafkajs']);
-  expect(await obstacles()).toEqual({ free: '', paid: 'external', open: 'external', nested: 'external' });
+  expect(await obstacles()).toEqual({ free: '', paid: 'gap', open: 'gap', nested: 'gap' });
 });
 
 test('an unawaited query follows the commit, unless its order matters or the owner waits for it', async () => {
   const start = (table: string) => `db('${table}').insert({ id }).catch(console.error);\n${tell}`;
-  const { obstacles, rewrite, read } = await project(script(kafka, { apart: start('visits'), same: start('loans') }), [
-    'kafkajs',
-  ]);
+  const { obstacles, rewrite, read } = await closedProject(
+    script(kafka, { apart: start('visits'), same: start('loans') }),
+    ['kafkajs'],
+  );
   expect(await obstacles()).toEqual({ apart: '', same: 'unawaited' });
   await rewrite('apart', '--answer', 'unawaited:src/loans.js:apart:db=wait');
   expect(read('src/loans.js')).toContain("waitFor(db('visits')");
@@ -107,7 +106,7 @@ export async function lend(job: { shelf?: { name: string } }, ids: string[]) {
     await queue.add('lent', { id, shelf: job.shelf.name });
   }
 }`;
-  const { rewrite, run } = await project(
+  const { rewrite, run } = await closedProject(
     { 'tsconfig.json': '{ "compilerOptions": { "strict": true } }', 'src/loans.ts': source },
     ['bullmq', 'typescript'],
   );

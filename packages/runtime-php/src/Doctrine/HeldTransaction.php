@@ -15,7 +15,7 @@ final class HeldTransaction
     private const MAX_WRITES = 8;
     private const LOCK_NOT_AVAILABLE = '55P03';
 
-    /** How many of the application's writes have succeeded. A transaction counts as one. */
+    /** How many statements and transactions of the application have succeeded. */
     public int $totalWrites = 0;
 
     /** Why writes that the application takes for committed are gone. */
@@ -126,9 +126,7 @@ final class HeldTransaction
         }
         $isOwnWrite = StatementKind::WRITE === $kind && !$this->isJoining;
         if ($this->isInTransaction) {
-            if ($isOwnWrite) {
-                [$this->insertId, $this->writes] = [null, 1];
-            }
+            $this->insertId = $isOwnWrite ? null : $this->insertId;
             // On MySQL, the first read fixes what all later ones see.
             $seals = StatementKind::OTHER === $kind || (StatementKind::READ === $kind && !$this->isPostgresql);
             $this->isSealed = $this->isSealed || $seals;
@@ -179,11 +177,11 @@ final class HeldTransaction
             return;
         }
         if ($wasOpen && null !== $this->driver && $this->holdsWrites && $this->canCommit()) {
-            $this->isHolding = true;
+            [$this->isHolding, $this->writes] = [true, 1];
         } else {
             $commit();
         }
-        $this->totalWrites += $this->writes;
+        $this->totalWrites += $this->isJoining ? 0 : 1;
     }
 
     public function onRollBack(\Closure $rollBack): void

@@ -76,7 +76,7 @@ export function finishScopes(
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [summary, ...verdict.notes],
+    followUps: [summary, ...verdict.notes, ...unseenFieldNotes(code, findings)],
     answers,
     protection,
   };
@@ -86,14 +86,11 @@ export const GAINS_ID =
   "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
 
 /** Returns what the owner has to know about messages whose id goes into their body. */
-export function bodyIdNotes(code: Code, [first, ...rest]: readonly Finding[]): readonly string[] {
-  if (first === undefined) return [];
-  const bare = [first, ...rest].flatMap(
-    ({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || [],
-  );
+export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly string[] {
+  if (findings.length === 0) return [];
+  const bare = findings.flatMap(({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || []);
   return [
     GAINS_ID,
-    ...unseenFieldNotes(code, [first, ...rest]),
     ...bare.map(
       (body) =>
         `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before the relay runs: until then, its gate stays shut for each subscriber that is not marked as idempotent.`,

@@ -186,7 +186,7 @@ export class ScopeEdits implements SpanEdits {
 
   /** Whether a query runs in the scope's transaction. */
   isEnlisted({ root, enlistment }: QueryStep): boolean {
-    return enlistment !== 'needed' || this.wrapped.has(keyOf(root, 'enlist'));
+    return this.isQuiet || enlistment !== 'needed' || this.wrapped.has(keyOf(root, 'enlist'));
   }
 
   /** Whether the generated code of the service, and that which a node's file imports, can note a send. If not, the rewrite says so. */

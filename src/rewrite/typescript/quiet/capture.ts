@@ -28,7 +28,13 @@ export interface QuietScope {
 
 export function writeScope(state: ScopeState, draft: Draft, protection: Protection): QuietScope {
   const { edits, verdict, span } = state;
-  const { sends, commits, isInOuterTransaction } = draft;
+  const { sends, commits, isInOuterTransaction, notice } = draft;
+  if (notice !== null) {
+    edits.defer(notice.node, 'awaited');
+    verdict.notes.add(
+      `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the message is withdrawn.`,
+    );
+  }
   for (const { node } of commits.places) edits.commitBefore(node);
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
   for (const step of commits.stuck) placeAfterSend(state, step);

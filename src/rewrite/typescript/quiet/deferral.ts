@@ -6,13 +6,18 @@ import { callbackOf } from '../captured/send-callbacks.js';
 import { findExpectation } from '../rules/expected-messages.js';
 import { indexOf } from '../trace/step-index.js';
 import { isInFailurePath, isInFrame, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
-import { isInLoop, isRepeatedWith, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
 export function planSends(state: ScopeState, isInOuterTransaction: boolean): readonly Send[] {
   const sends = indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction));
-  const wanted = sends.filter((send) => sends.some((later) => findCommitBetween(state, sends, send, later) !== null));
+  const inPlace = (send: Send, deferred: readonly Send[]): Send =>
+    send.isSynchronous && !send.isInTransaction ? { ...send, ...routeError(state, sends, send, deferred) } : send;
+  const wanted = sends.filter((send) => {
+    const undeferred = inPlace(send, []);
+    return sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
+  });
   let deferred = withSameRoutes(state, sends, wanted);
   for (let count = -1; count !== deferred.length;) {
     const chosen = deferred;
@@ -25,9 +30,7 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean): rea
   return sends.map((send) => {
     if (deferred.includes(send))
       return { ...send, ...routeError(state, sends, send, deferred), isDeferred: true, isAnswered: false };
-    return send.isSynchronous && !send.isInTransaction
-      ? { ...send, ...routeError(state, sends, send, deferred) }
-      : send;
+    return inPlace(send, deferred);
   });
 }
 
@@ -44,12 +47,14 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
   if (isInFailurePath(second) && !isInFailurePath(first)) return null;
   const isSameRound = precedes(steps, first, second);
   const loop = loopsAround(second).find((each) => isInLoop(first, each));
+  if (!isSameRound && loop !== undefined && leavesLoop(first, loop)) return null;
   const isBetween = (step: Step): boolean =>
     isSameRound
       ? precedes(steps, first, step) && precedes(steps, step, second)
       : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
   const between = writes.all.filter(isBetween);
   if (between.some((write) => runsWith(write, second, between))) return null;
+  if (earlier.flushAfter !== null) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
   const waits = (pause: Step): boolean =>
     !earlier.isSynchronous ||

@@ -9,9 +9,10 @@ import { checkMovable } from '../captured/wrap.js';
 import type { Code } from '../trace/code.js';
 import { anchorsOf, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../trace/sync-span.js';
-import { rangeOf } from '../trace/trace.js';
+import { rangeOf, type ExternalStep } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
+import { findMovableNotice } from './moves.js';
 import { findObstacle } from './obstacles.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
@@ -29,6 +30,8 @@ export interface Draft {
   readonly coverage: Coverage;
   /** A transaction that the span does not open may be open at its publishes. */
   readonly isInOuterTransaction: boolean;
+  /** A call that follows the commit, in its old order with the sends. */
+  readonly notice: ExternalStep | null;
   /** Why the scope cannot hold these writes, or null. */
   readonly obstacle: string | null;
 }
@@ -40,7 +43,7 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
   const { answers } = code.context;
   const [traced, verdict, moved] = [new Verdict(answers), new Verdict(answers), new Verdict(answers)];
   const steps = traceSpan(() => new Tracer(code, findings, traced), span);
-  const edits = new ScopeEdits(code, verdict);
+  const edits = new ScopeEdits(code, verdict, true);
   const base = {
     code,
     subject: findings[0].handler,
@@ -60,19 +63,16 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
   const isInOuterTransaction = findings.some(({ writes }) => writes.some(isOuter));
   const sends = planSends(state, isInOuterTransaction);
   const hasWrites = findings.some(({ writes }) => writes.length > 0);
-  const commits = planCommits(state, sends, hasWrites);
   if ('list' in span) checkMovable(span, moved);
-  const obstacle = hasWrites ? findObstacle(state, traced, commits, moved) : null;
-  return {
-    state,
-    span,
-    traced,
-    sends,
-    commits,
-    isInOuterTransaction,
-    obstacle,
-    coverage: findCoverage(state, sends, commits),
+  const planFor = (own: ScopeState, notice: ExternalStep | null): Draft => {
+    const commits = planCommits(own, sends, hasWrites);
+    const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
+    const coverage = findCoverage(own, sends, commits);
+    return { state: own, span, traced, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
   };
+  const draft = planFor(state, null);
+  const notice = findMovableNotice(state, sends, draft.coverage.gaps);
+  return notice === null ? draft : planFor({ ...state, steps: state.steps.filter((step) => step !== notice) }, notice);
 }
 
 /** Inside a transaction of the code's own, the scope leaves that transaction as it is. */

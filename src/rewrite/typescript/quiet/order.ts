@@ -1,6 +1,6 @@
 /** Order and dominance between the steps of a trace. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isInside } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
 import { cannotFollow, meetingOf } from '../trace/branches.js';
 import { findExits } from '../trace/exits.js';
 import { indexOf } from '../trace/step-index.js';
@@ -106,6 +106,23 @@ export function dominates(step: Level, later: Level, canFail: (block: Level) => 
     });
   const followsRejection = levelsOf(later).some(({ frame }) => frame.kind === 'catch' && !isInFrame(step, frame));
   return runsWith(step, later) && !levelsOf(step).some(isSkippedByError) && !followsRejection;
+}
+
+/** Whether a loop ends once a step in it has succeeded, as one that retries does. */
+export function leavesLoop(step: Level, loop: Level): boolean {
+  const level = levelsOf(step).find(({ frame }) => frame === loop.frame);
+  const isBreakable = (node: ts.Node): boolean => ts.isIterationStatement(node, false) || ts.isSwitchStatement(node);
+  const leaves = (block: ts.Node): boolean => {
+    const last = ts.isBlock(block) ? block.statements.at(-1) : undefined;
+    if (last === undefined || findIn(block, ts.isContinueStatement) !== undefined) return false;
+    return (
+      ts.isReturnStatement(last) || (ts.isBreakStatement(last) && ts.findAncestor(last, isBreakable) === loop.node)
+    );
+  };
+  const isStatement = loop.node !== loop.frame.fn;
+  return (
+    isStatement && level !== undefined && ancestorsOf(level).some((node) => isInside(node, loop.node) && leaves(node))
+  );
 }
 
 /** Whether a loop statement runs both steps, one round after the other. */

@@ -9,7 +9,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import { findSharedChanges } from '../rules/shared-state.js';
 import type { Change } from '../rules/state-sites.js';
 import { meetingOf } from '../trace/branches.js';
-import { isOnOwnData } from '../trace/outside-effects.js';
+import { effectsOf, isOnOwnData } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
 import { framesOf } from '../trace/step-index.js';
 import {
@@ -100,9 +100,17 @@ function isReleasedScope({ kind, fn, site, parent }: Frame): boolean {
   return parent !== null && options !== null && options !== undefined && !/\bquiet\b/.test(options.getText());
 }
 
-/** False for a call on the function's own data, such as `order.addLine(line)` on an object whose class is not known. */
+/**
+ * False for a read of a cache, which is over before the run time commits, and for a call on the function's own data, such as
+ * `order.addLine(line)` on an object whose class is not known.
+ */
 export function isObservable({ code }: PlanState, step: Step): step is ExternalStep {
-  return step.kind === 'external' && (added.has(step) || !isOnOwnData(code, step) || isRelease(step));
+  if (step.kind !== 'external') return false;
+  if (added.has(step)) return true;
+  const effects = effectsOf(code, step);
+  const readsCache = step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
+  const isLocal = isOnOwnData(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
+  return !readsCache && !isLocal;
 }
 
 /** `release()` and `lock.unlock()` are calls on local variables too. */

@@ -6,6 +6,8 @@ import { isWithin } from '../../../core/place.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Refusal } from '../../../editing/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkDatabase } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
 import { anchorsOf, covers } from '../trace/span.js';
 import { rangeOf } from '../trace/trace.js';
@@ -56,7 +58,14 @@ function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
-  return isQuiet ? { findings, draft, protection: 'all-writes', obstacle: null } : null;
+  return isQuiet && isOnOneDatabase(draft) ? { findings, draft, protection: 'all-writes', obstacle: null } : null;
+}
+
+/** An earlier write on another pool is no matter for a scope that begins after it. */
+function isOnOneDatabase({ state }: Draft): boolean {
+  const verdict = new Verdict(state.code.context.answers);
+  checkDatabase({ ...state, verdict });
+  return verdict.reasons.length + verdict.questions.length === 0;
 }
 
 function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {

@@ -41,8 +41,9 @@ function excludes(one: Level, other: Level): boolean {
   return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && leaves(node, other.node));
 }
 
-/** Whether every way out of a block goes past a node. */
+/** Whether every way out of a block, or of a statement that stands for one, goes past a node. */
 function leaves(block: ts.Node, node: ts.Node): boolean {
+  if (ts.isReturnStatement(block) || ts.isThrowStatement(block)) return true;
   const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;
   if (last === undefined) return false;
   if (ts.isBreakStatement(last)) {

@@ -1,0 +1,60 @@
+/** Finds the one kind of call that closes a gap by following the commit: a notice whose move no code can tell. */
+import { ts } from '../../../core/typescript.js';
+import { findIn, isFunctionNode } from '../../../editing/ast.js';
+import { seesOtherValues } from '../rules/default-places.js';
+import { isDeferrable, readsChangingVariable } from '../rules/deferral.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { mainEffectOf } from '../trace/outside-effects.js';
+import { ancestorsOf, levelsOf, type ExternalStep, type Level } from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { catchesAround } from './catches.js';
+import { loopsAround, mayPrecede } from './order.js';
+import type { Send } from './sends.js';
+import { findCompensation } from './withdraw.js';
+
+/** `gaps` are the steps between the last write and the publish. */
+export function findMovableNotice(
+  state: PlanState,
+  sends: readonly Send[],
+  gaps: readonly Level[],
+): ExternalStep | null {
+  const { code, steps } = state;
+  const call = steps.find((step) => step === gaps[0]);
+  if (gaps.length !== 1 || call?.kind !== 'external' || call.frame.parent !== null) return null;
+  const { node } = call;
+  if (
+    !ts.isCallExpression(node) ||
+    code.resolved(node)?.callee.kind === 'project' ||
+    mainEffectOf(code, call) !== 'notice'
+  )
+    return null;
+  const isPlain = isDeferrable(call) && useOf(node).node === node.parent && loopsAround(call).length === 0;
+  // Its error is thrown by the publish that follows.
+  const passesError = (step: Level): boolean =>
+    catchesAround(step).length === 0 && !levelsOf(step).flatMap(ancestorsOf).some(ts.isTryStatement);
+  const isFollowedBySends = steps
+    .filter((step) => step !== call && step.kind !== 'await' && mayPrecede(steps, call, step))
+    .every((step) =>
+      sends.some(
+        (send) => (send.step === step || send.parts.has(step)) && !send.flow.isUnawaited && passesError(send.step),
+      ),
+    );
+  const isUnshared = node.arguments.every(isPlainData) && !readsChangingVariable(call) && !seesOtherValues(state, call);
+  // A relay could send the stored message before a failed notice has withdrawn it.
+  return isPlain && passesError(call) && isFollowedBySends && isUnshared && findCompensation(state, sends) === null
+    ? call
+    : null;
+}
+
+/** True for a literal that is built from variables alone, and so has the same value after the commit. */
+function isPlainData(argument: ts.Node): boolean {
+  const isComputed = (node: ts.Node): boolean =>
+    ts.isCallOrNewExpression(node) ||
+    ts.isTaggedTemplateExpression(node) ||
+    isFunctionNode(node) ||
+    node.kind === ts.SyntaxKind.ThisKeyword;
+  return (
+    (ts.isObjectLiteralExpression(argument) || ts.isLiteralExpression(argument)) &&
+    findIn(argument, isComputed) === undefined
+  );
+}
