@@ -1,6 +1,7 @@
 // Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/contributing.md.
-//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--plain] [--defaults] [--out <folder>]
+//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--close] [--plain] [--defaults] [--surroundings] [--out <folder>]
 // `--count` is per ORM. The pool is joined, unless `--enlist` has each query enlisted. Each difference is written to a file in `--out`. Exits with 1 if there is one.
+// `--close` asks for one transaction instead of a quiet scope. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
 // `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
 import { fork } from 'node:child_process';
@@ -27,10 +28,11 @@ async function work() {
   const { asSubscriber } = await load('contention.ts');
   const { withShapes } = await load('shapes.ts');
   const { withDefaults } = await load('defaults.ts');
-  process.on('message', async ({ plain, defaults, first, count, subscribers, concurrent, ...batch }) => {
+  const { withSurroundings } = await load('surroundings.ts');
+  process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
-    const programs = generate(first, count, batch.orm, batch.isJoined, batch.tenancy).map((each) => (concurrent && subscribers ? asSubscriber(each) : each));
-    const report = await runBatch({ ...batch, programs: plain || batch.by === 'hand' ? programs : programs.map(defaults ? withDefaults : withShapes), shrink: concurrent ? 0 : 2 });
+    const programs = generate(first, count, batch.orm, batch.isJoined, batch.tenancy).map((each) => (concurrent && subscribers ? asSubscriber(each) : { ...each, closesGaps }));
+    const report = await runBatch({ ...batch, programs: plain || batch.by === 'hand' ? programs : programs.map(defaults ? withDefaults : surroundings ? withSurroundings : withShapes), shrink: concurrent ? 0 : 2 });
     process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
   });
   process.on('disconnect', () => process.exit());
@@ -41,10 +43,11 @@ async function main() {
   const { orms } = await load('orms.ts');
   const defaults = { orms: Object.keys(orms).join(), count: '420', seed: '1', workers: '2', by: 'tool', out: path.join(tmpdir(), 'outboxify-oracle') };
   const options = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]));
-  const { values } = parseArgs({ options: { ...options, subscribers: { type: 'boolean' }, concurrent: { type: 'boolean' }, defaults: { type: 'boolean' }, plain: { type: 'boolean' }, enlist: { type: 'boolean' } } });
+  const { values } = parseArgs({ options: { ...options, subscribers: { type: 'boolean' }, concurrent: { type: 'boolean' }, defaults: { type: 'boolean' }, surroundings: { type: 'boolean' }, close: { type: 'boolean' }, plain: { type: 'boolean' }, enlist: { type: 'boolean' } } });
   const { contendedOrms } = await load('contention.ts');
   const names = values.orms.split(',').filter((name) => !values.concurrent || !(name in orms) || contendedOrms.includes(name));
   if (names.length === 0 || (values.concurrent && values.by !== 'tool')) refuse(`--concurrent runs rewrites by the tool, for ${contendedOrms.join()}.`);
+  if (values.surroundings && (values.defaults || values.concurrent || values.subscribers || values.plain || values.by !== 'tool')) refuse('--surroundings does not go with --defaults, --concurrent, --subscribers, --plain or --by hand. Leave one of them out.');
   if (values.defaults && (values.concurrent || values.plain || values.by !== 'tool')) refuse('--defaults does not go with --concurrent, --plain or --by hand. Leave one of them out.');
   const unknown = names.find((name) => !(name in orms));
   if (unknown !== undefined) refuse(`Unknown ORM '${unknown}'. Choose from ${defaults.orms}.`);
@@ -64,7 +67,7 @@ async function main() {
     await once(worker, 'message');
     for (let batch; (batch = batches.shift()) !== undefined; ) {
       const serverUrl = await ask(batch.engine === 'postgresql' ? 'postgres' : batch.engine);
-      worker.send({ ...batch, by: values.by, plain: values.plain, defaults: values.defaults, isJoined: !values.enlist, subscribers: values.subscribers, concurrent: values.concurrent, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
+      worker.send({ ...batch, by: values.by, plain: values.plain, defaults: values.defaults, surroundings: values.surroundings, closesGaps: values.close, isJoined: !values.enlist, subscribers: values.subscribers, concurrent: values.concurrent, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
       const [report] = await once(worker, 'message');
       for (const failure of report.failures) save(values.out, batch, failure);
       reports.push({ ...report, orm: batch.orm });

@@ -1,3 +1,4 @@
+import type { Protection } from '../../src/core/outcome.js';
 import { createDatabase, type Engine } from '../drivers/server.js';
 import { compare, type Difference } from './compare.js';
 import { compareContended, type ContendedDifference } from './compare-contended.js';
@@ -11,7 +12,7 @@ import { prove } from './prove.js';
 import { folderOf, type Files } from './render.js';
 import { shapesOf } from './shapes.js';
 import { withTenants, type Tenancy } from './tenants.js';
-import { toTold } from './told.js';
+import { toldNothing, toTold } from './told.js';
 
 export { generate, orms };
 
@@ -67,6 +68,14 @@ export interface Report {
 export const ruleOf = ({ difference }: Failure): string =>
   typeof difference === 'string' ? 'does-not-load' : difference.rule;
 
+/** Returns the stated protection of a rewrite with quiet scopes. */
+function protectionOf({ changes, protection }: Exclude<Rewrite, { refusal: string }>): Protection | undefined {
+  const isQuiet = Object.entries(changes).some(
+    ([file, text]) => file.startsWith('src/case-') && text.includes('quiet: true'),
+  );
+  return isQuiet ? protection : undefined;
+}
+
 export function programsFrom(first: number, count: number): Program[] {
   return Array.from({ length: count }, (_, at) => generate(first + at));
 }
@@ -103,7 +112,13 @@ export async function runBatch(batch: Batch): Promise<Report> {
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;
-    const told = batch.ignoresAnswers === true ? toTold({}) : toTold(rewrite.answers, rewrite.notes);
+    const protection = protectionOf(rewrite);
+    const told =
+      protection !== undefined
+        ? toldNothing
+        : batch.ignoresAnswers === true
+          ? toTold({})
+          : toTold(rewrite.answers, rewrite.notes);
     const before = filesOf(program, setting);
     const changes = Object.entries(rewrite.changes).map(([file, text]) => [file, sabotage(text)] as const);
     const after = Object.fromEntries(changes.filter(([file]) => file.startsWith(`${folderOf(program)}/`)));
@@ -140,12 +155,23 @@ export async function runBatch(batch: Batch): Promise<Report> {
     // This note says that a send follows the commit of a caller, who cannot get its error any more.
     const logsSendErrors = rewrite.notes?.some((note) => note.includes('A send that fails is then logged')) === true;
     const keepsSendErrors = allowances.keepsSendErrors && !logsSendErrors;
-    const difference = await compare(program, { old, rewritten }, { hasSavepoints, keepsSendErrors, told });
+    const difference = await compare(
+      program,
+      { old, rewritten },
+      {
+        hasSavepoints,
+        keepsSendErrors,
+        told,
+        protection,
+        withdraws: Object.values(after).some((text) => text.includes('withdraw: ')),
+        hasTransactions: syntax.own !== undefined,
+      },
+    );
     if (difference !== null) return { program, difference, before, after };
     if (!setting.isJoined) return null;
     const { verdict, summary } = await prove(host.env, () => rewritten(null));
     report.proofs.push(verdict === 'not-proved' ? summary : verdict);
-    const isAlarm = verdict === 'differs' || verdict === 'loses';
+    const isAlarm = verdict === 'differs' || (verdict === 'loses' && protection !== 'gap');
     return isAlarm ? { program, difference: { rule: 'prove', summary }, before, after } : null;
   };
   const shrunk = async (failure: Failure): Promise<Failure> => {
@@ -170,6 +196,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
       else
         report.covered.push(
           ...shapesOf(program, setting.syntax),
+          ...[protectionOf(rewrite) ?? []].flat(),
           ...(rewrite.notes?.some((note) => note.startsWith('Default:')) === true ? ['default'] : []),
           ...(toTold(rewrite.answers, rewrite.notes).keeps ? ['keep'] : []),
           ...new Set(Object.entries(rewrite.answers).map(([id, value]) => `${id.split(':')[0]}=${value}`)),

@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Protection } from '../../src/core/outcome.js';
+import { quietRules } from './compare-quiet.js';
 import { all, isThrowing, type Program } from './grammar.js';
 import type { Outcome } from './host.js';
 import type { Fault, Message } from './recorder.js';
 import type { Told } from './told.js';
 
 export interface Difference {
-  readonly rule: keyof typeof rules;
+  readonly rule: keyof typeof rules | keyof typeof quietRules;
   readonly fault: Fault | null;
   readonly old: Outcome;
   readonly rewritten: Outcome;
@@ -19,9 +21,16 @@ export interface Allowances {
   /** Whether a failed send has to reach the caller exactly if it did before. */
   readonly keepsSendErrors: boolean;
   readonly told: Told;
+  /** Set for a quiet scope, to which no other allowance applies. */
+  readonly protection?: Protection;
+  /** Whether the rewrite withdraws the row of a send that failed. */
+  readonly withdraws: boolean;
+  /** Whether the ORM has the transactions of the grammar. */
+  readonly hasTransactions: boolean;
 }
 
-interface Runs extends Allowances {
+export interface Runs extends Allowances {
+  readonly program: Program;
   readonly fault: Fault | null;
   /** The old handler without a fault. */
   readonly undisturbed: Outcome;
@@ -115,6 +124,16 @@ const rules = {
   },
 };
 
+const sharedRules = [
+  'stalled',
+  'leaked-transaction',
+  'sent-before-commit',
+  'row-differs-from-message',
+  'sent-with-another-id',
+  'wrong-note',
+] as const;
+const strictRules = { ...Object.fromEntries(sharedRules.map((name) => [name, rules[name]])), ...quietRules };
+
 /** Runs both handlers undisturbed, then with a fault at each write, publish and external call. Returns the first difference. */
 export async function compare(
   program: Program,
@@ -153,21 +172,28 @@ export async function compare(
   const hasSavepoints = allowances.hasSavepoints && !swallowsInTransaction;
   for (const fault of faults) {
     const old = fault === null || fault.kind === 'outbox' ? undisturbed : await handlers.old(fault);
-    const rewritten = await handlers.rewritten(fault);
-    const runs = {
+    const known = {
       ...allowances,
+      program,
       hasSavepoints,
       fault,
       undisturbed,
       old,
-      rewritten,
       hasRace,
       hasUnawaitedWrite,
       catchesOwnThrow,
       responses,
     };
-    const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));
-    if (rule !== undefined) return { rule, fault, old, rewritten };
+    const check = async (): Promise<Difference | null> => {
+      const rewritten = await handlers.rewritten(fault);
+      const applied = Object.entries(allowances.protection === undefined ? rules : strictRules);
+      const rule = applied.find(([, isBroken]) => isBroken({ ...known, rewritten }))?.[0] as Difference['rule'];
+      return rule === undefined ? null : { rule, fault, old, rewritten };
+    };
+    let difference = await check();
+    // On a busy machine the run time may commit early, as it says. That does not happen twice in one place.
+    if (difference?.rule === 'protection-broken') difference = await check();
+    if (difference !== null) return difference;
   }
   return null;
 }

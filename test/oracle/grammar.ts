@@ -14,7 +14,14 @@ export type Statement =
   | { readonly kind: 'write'; readonly id: string; readonly path: WritePath; readonly shape?: WriteShape }
   | {
       readonly kind:
-        'unawaited-write' | 'for-each-write' | 'parallel-writes' | 'background-write' | 'external' | 'payment';
+        | 'unawaited-write'
+        | 'for-each-write'
+        | 'parallel-writes'
+        | 'background-write'
+        | 'external'
+        | 'payment'
+        | 'shared-notices'
+        | 'shared-messages';
       readonly id: string;
     }
   | {
@@ -27,6 +34,10 @@ export type Statement =
     }
   | { readonly kind: 'default'; readonly id: string; readonly shape: DefaultShape; readonly isTaken: boolean }
   | { readonly kind: 'read' }
+  /** Returns if a query finds that the work is done already. */
+  | { readonly kind: 'guard'; readonly isTaken: boolean }
+  /** A function of its own, which the code around it calls. */
+  | { readonly kind: 'callee'; readonly id: string; readonly body: Block }
   | { readonly kind: 'return' | 'throw'; readonly isTaken: boolean }
   /** Leaves the round or the loop, for the first line only. */
   | { readonly kind: 'continue' | 'break'; readonly isTaken: boolean }
@@ -55,6 +66,8 @@ export interface Program {
   readonly style?: 'returned-chain' | 'caught-chain' | 'callback';
   /** Seeds the answers to the tool's questions. Without it, each gets its first choice. */
   readonly answerSeed?: number;
+  /** Whether the owner asks for one transaction instead of a quiet scope. */
+  readonly closesGaps?: boolean;
   /** Whether each default is answered with one of the other choices that its note names. */
   readonly overridesDefaults?: boolean;
   /** Makes the program a subscriber. */

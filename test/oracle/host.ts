@@ -15,7 +15,7 @@ import { createCache } from './cache.js';
 import type { Program } from './grammar.js';
 import type { Setting } from './project.js';
 import { createQueue, type Attempt, type Consumption } from './queue.js';
-import { createRecorder, type Fault, type Message } from './recorder.js';
+import { createRecorder, type Fault, type Message, type Observation } from './recorder.js';
 import { folderOf, type Files } from './render.js';
 
 /** What one run of a handler did. */
@@ -31,6 +31,9 @@ export interface Outcome {
   readonly early: readonly string[];
   /** The ids of the rows that say that their message was sent. */
   readonly noted: readonly string[];
+  readonly observed: readonly Observation[];
+  /** The transaction that has committed each item, and the row of each message, by its step. Only on PostgreSQL. */
+  readonly commits: Readonly<Record<string, string>> | null;
   readonly external: readonly string[];
   readonly premature: readonly string[];
   readonly staleEntries: number;
@@ -118,7 +121,7 @@ export async function createHost(
   /** Modules outside the handler's folder are loaded once, so that all handlers share the pool. */
   const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
     if (name === 'src/broker') return queue.clients;
-    if (name === 'src/row-id') return { rowId: queue.rowId };
+    if (name === 'src/row-id') return { rowId: queue.rowId, begin: recorder.begin };
     const file = [`${name}.ts`, `${name}.js`, `${name}/index.ts`, `${name}/index.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
     const text = files[file] ?? '';
@@ -147,6 +150,9 @@ export async function createHost(
       [...shared.values()].map(({ exports }) => (exports['flushSendNotes'] as (() => unknown) | undefined)?.()),
     );
 
+  if (setting.engine === 'postgresql')
+    for (const table of ['items', 'outbox'])
+      await database.query(`ALTER TABLE ${table} ADD COLUMN committed_by bigint DEFAULT txid_current()`);
   const orm = loadModule(base, 'src/db', shared) as unknown as DbModule;
   await orm.open?.();
   const handlerOf = (files: Files, program: Program, own: typeof shared): ((request?: object) => unknown) => {
@@ -206,12 +212,15 @@ export async function createHost(
         await database.reset(taken);
         const record = recorder.start(fault);
         const ending = await (fault?.kind === 'outbox' ? (database.withoutOutbox?.(call) ?? call()) : call());
-        const items = (await database.rows('items')).map(({ id }) => String(id)).filter((id) => id !== taken);
+        const itemRows = (await database.rows('items')).filter(({ id }) => id !== taken);
+        const items = itemRows.map(({ id }) => String(id));
         const rows = await database.rows('outbox');
         const stored: Message[] = [];
         for (const row of rows) stored.push(isCall(row) ? await repeatCall(files, row, own) : toMessage(row, routes));
         const noted = stored.filter((_, at) => rows[at]?.['last_error'] === 'legacy publish: sent').map(({ id }) => id);
         const early = record.unseen.filter((id) => stored.some((each) => each.id === id));
+        const steps = [...items, ...stored.map(({ body }) => String(body['step']))];
+        const commits = [...itemRows, ...rows].map((row, at) => [steps[at], String(row['committed_by'])]);
         return {
           ...ending,
           // An id that the handler has kept equals the old one only if the job was sent with it.
@@ -221,6 +230,8 @@ export async function createHost(
           early,
           noted,
           sent: record.sent,
+          observed: record.observed.map((each) => ({ ...each, seen: each.seen.filter((id) => id !== taken) })),
+          commits: setting.engine === 'postgresql' ? Object.fromEntries(commits) : null,
           external: record.external,
           premature: record.premature,
           staleEntries: await redis.takeStale(),
@@ -271,7 +282,7 @@ function toMessage(row: Row, routes: () => Routes): Message {
     delivery === null
       ? [route?.['exchange'], route?.['routingKey']]
       : [delivery['destination'], delivery['name'] ?? delivery['key']];
-  const { eventId, occurredAt: _, ...body } = parse(row['payload']);
+  const { eventId = row['id'], occurredAt: _, ...body } = parse(row['payload']);
   return { id: String(eventId), address: address.join(' '), body };
 }
 

@@ -7,6 +7,7 @@ import { planEntry } from '../../src/generate/code/entry.js';
 import { renderJoinFiles } from '../../src/generate/code/join.js';
 import { renderWithImports } from '../../src/generate/code/place.js';
 import { tableExports } from '../../src/generate/code/table-code.js';
+import type { Protection } from '../../src/core/outcome.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -34,6 +35,8 @@ export type Rewrite =
       readonly changes: Files;
       readonly answers: Readonly<Record<string, string>>;
       readonly notes?: readonly string[];
+      /** What the tool states of a quiet scope. */
+      readonly protection?: Protection;
     }
   | { readonly refusal: string; readonly message?: string };
 
@@ -74,7 +77,11 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     ],
     toFile('src/db', syntax.module(engine), isJavaScript),
     toFile('src/broker', broker(isJavaScript), isJavaScript),
-    toFile('src/row-id', 'export const rowId = (step) => step + Math.random();\n', isJavaScript),
+    toFile(
+      'src/row-id',
+      'export const rowId = (step) => step + Math.random();\nexport const begin = (id) => id;\n',
+      isJavaScript,
+    ),
     toFile('src/main', "import { db } from './db';\n", isJavaScript),
     toFile('src/size', size, isJavaScript),
   ]);
@@ -111,8 +118,8 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
   return files;
 }
 
-export function filesOf(program: Program, { syntax, engine, isJavaScript }: Setting): Files {
-  const style = { syntax, isJavaScript, isScoped: false };
+export function filesOf(program: Program, { syntax, engine, isJavaScript, isJoined }: Setting): Files {
+  const style = { syntax, isJavaScript, isScoped: false, isJoined };
   return program.contentions === undefined
     ? render(program, style)
     : renderContended(program, style, engine === 'postgresql');
@@ -124,7 +131,7 @@ export const byTool: Rewriter = (setting, base, programs) => {
     Object.assign({}, base, ...programs.map((each) => filesOf(each, setting))) as Files,
   );
   const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
-  return (program) => plan(input, program, {});
+  return (program) => plan(input, program, program.closesGaps === true ? { gap: 'close' } : {});
 };
 
 /** What a result may hold besides edits. */
@@ -161,6 +168,7 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
       codemod: codemod ?? '',
       answers,
       notes: result.followUps,
+      protection: result.protection,
       changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
     };
   }
@@ -198,6 +206,7 @@ function choiceOf({ answerSeed, contentions }: Program, id: string, count: numbe
   if (kind === 'failure' && contentions?.includes('unique-list')) return count - 1;
   // These ask for a fact, and only the first choice is true of the generated code.
   if (answerSeed === undefined || ['effect', 'model', 'connection'].includes(kind)) return 0;
+  if (kind === 'gap') return 0;
   return Math.floor(createRandom(answerSeed + 1 / (2 + kind.length))() * count);
 }
 

@@ -13,7 +13,21 @@ export interface Message {
   readonly body: Row;
 }
 
+/** A call or a send, which others can observe. */
+export interface Observation {
+  readonly kind: 'call' | 'send';
+  readonly step: string;
+  /** The address and the body, as they were given. */
+  readonly content: string;
+  /** The writes that the code had begun by then. */
+  readonly begun: readonly string[];
+  /** The rows that another connection saw. If the code does not wait for the call, later ones may be among them. */
+  seen: readonly string[];
+}
+
 export interface Recording {
+  readonly observed: Observation[];
+  readonly begun: string[];
   readonly sent: Message[];
   readonly external: string[];
   /** The external calls about a row that was not committed yet. */
@@ -30,6 +44,8 @@ export interface Recorder {
   readonly Queue: unknown;
   /** A `body` is the id of the row that the call is about. */
   fetch(url: string, request?: { readonly body?: string }): Promise<unknown>;
+  /** Records that the write of a row begins, and returns its id. */
+  begin(id: string): string;
   start(fault: Fault | null): Recording;
   /** Changes the fault, and goes on with the same recording. */
   setFault(fault: Fault | null): void;
@@ -38,8 +54,18 @@ export interface Recorder {
   settle(): Promise<boolean>;
 }
 
+const newRecording = (): Recording => ({
+  observed: [],
+  begun: [],
+  sent: [],
+  external: [],
+  premature: [],
+  unseen: [],
+  jobs: new Map(),
+});
+
 export function createRecorder(database: TestDatabase): Recorder {
-  let recording: Recording = { sent: [], external: [], premature: [], unseen: [], jobs: new Map() };
+  let recording = newRecording();
   let fault: Fault | null = null;
   const pending: Promise<unknown>[] = [];
   const track = <T>(work: Promise<T>): Promise<T> => {
@@ -49,14 +75,23 @@ export function createRecorder(database: TestDatabase): Recorder {
   const failAt = (kind: Fault['kind'], id: unknown): void => {
     if (fault?.kind === kind && 'id' in fault && fault.id === id) throw new Error(`The ${kind} failed.`);
   };
-  const record = (address: string, text: unknown): Promise<unknown> => {
-    const { eventId, occurredAt: _, ...body } = JSON.parse(String(text)) as Row;
+  const observe = async (kind: Observation['kind'], step: string, content: string): Promise<readonly string[]> => {
+    const observation: Observation = { kind, step, content, begun: [...recording.begun], seen: [] };
+    recording.observed.push(observation);
+    return (observation.seen = (await database.rows('items')).map(({ id }) => String(id)));
+  };
+  /** `idBeside` is the id in a header, a property or a job's options. */
+  const record = (address: string, text: unknown, idBeside: unknown): Promise<unknown> => {
+    const { eventId = idBeside, occurredAt: _, ...body } = JSON.parse(String(text)) as Row;
     const id = typeof eventId === 'string' ? eventId : null;
     const { sent, unseen } = recording;
     sent.push({ id, address, body });
+    const seen = track(observe('send', String(body['step']), `${address} ${String(text)}`));
     failAt('publish', body['step']);
-    if (id === null) return Promise.resolve();
-    return track(database.rows('outbox').then((rows) => JSON.stringify(rows).includes(id) || unseen.push(id)));
+    if (id === null) return seen;
+    return track(
+      Promise.all([seen, database.rows('outbox').then((rows) => JSON.stringify(rows).includes(id) || unseen.push(id))]),
+    );
   };
   const createClient = (isOpen: boolean): object => {
     const setOpen = (value: boolean) => async (): Promise<void> => void (isOpen = value);
@@ -67,14 +102,15 @@ export function createRecorder(database: TestDatabase): Recorder {
       connect: setOpen(true),
       disconnect: setOpen(false),
       close: setOpen(false),
-      publish(exchange: string, key: string, content: Buffer): boolean {
+      publish(exchange: string, key: string, content: Buffer, options?: Row): boolean {
         assertOpen();
-        void record(`${exchange} ${key}`, content);
+        void record(`${exchange} ${key}`, content, options?.['messageId']);
         return true;
       },
       async send({ topic, messages }: { topic: string; messages: readonly Row[] }): Promise<unknown[]> {
         assertOpen();
-        for (const { key, value } of messages) await record(`${topic} ${String(key)}`, value);
+        for (const { key, value, headers } of messages)
+          await record(`${topic} ${String(key)}`, value, headers?.['eventId']);
         return [];
       },
     };
@@ -88,26 +124,29 @@ export function createRecorder(database: TestDatabase): Recorder {
     },
     Queue: class {
       constructor(readonly name: string) {}
-      async add(name: string, data: Row, { jobId = randomUUID() } = {}): Promise<object> {
+      async add(name: string, data: Row, { jobId = randomUUID(), eventId = null } = {}): Promise<object> {
         recording.jobs.set(jobId, String(data['step']));
-        await record(`${this.name} ${name}`, JSON.stringify(data));
+        await record(`${this.name} ${name}`, JSON.stringify(data), eventId);
         return { id: jobId, name, data };
       }
     },
     async fetch(url, { body } = {}) {
       const id = url.slice(url.lastIndexOf('/') + 1);
       recording.external.push(id);
+      const seen = track(observe('call', id, body ?? ''));
       failAt('external', id);
       const { premature } = recording;
-      if (body !== undefined)
-        await track(
-          database.rows('items').then((rows) => rows.some((row) => row['id'] === body) || premature.push(id)),
-        );
+      if (body !== undefined && !(await seen).includes(body)) premature.push(id);
+      await seen;
       return { ok: true, text: async () => '3' };
+    },
+    begin(id) {
+      recording.begun.push(id);
+      return id;
     },
     start(next) {
       fault = next;
-      return (recording = { sent: [], external: [], premature: [], unseen: [], jobs: new Map() });
+      return (recording = newRecording());
     },
     setFault: (next) => void (fault = next),
     track,

@@ -29,7 +29,8 @@ export function render(program: Program, style: Style): Files {
   const { syntax, isJavaScript, isScoped } = style;
   const { bus, seed, isMethod, subscription } = program;
   // Each run of a subscriber writes rows of its own, so that no unique key hides a repeated effect.
-  const rowOf = (id: string): string => (subscription === undefined ? id : `rowId(${id})`);
+  const rowOf = (id: string): string =>
+    subscription !== undefined ? `rowId(${id})` : style.isJoined === true ? `begin(${id})` : id;
   const isInjected = isMethod && syntax.orm === 'typeorm';
   const type = (name: string): string => (isJavaScript ? '' : `: ${name}`);
   const root: Root = (expression) => (isScoped && style.isJoined !== true ? `enlist(${expression})` : expression);
@@ -66,6 +67,7 @@ export function render(program: Program, style: Style): Files {
     if (place.isInTransaction && syntax.own !== undefined) return syntax.own.insert(id);
     return isInjected ? `${own('items')}.insert({ id: ${id} })` : syntax.insert(root, id);
   };
+  const count = (): string => (isInjected ? `${own('items')}.count()` : syntax.count(root));
   const statement = (each: Statement, place: Place): string => {
     const name = 'id' in each ? idOf(each.id, place) : '';
     const id = each.kind.includes('write') ? rowOf(name) : name;
@@ -102,6 +104,20 @@ export function render(program: Program, style: Style): Files {
         );
       case 'payment':
         return `const ${each.id} = await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });\nseen.push(Number(${each.id}.ok));`;
+      case 'shared-notices':
+        tops.add('const mailer = createTransport({});\n\n');
+        return `const ${each.id} = { to: '', text: ${place.written ?? "'seed'"} };\nfor (const guest of input.lines) {\n${each.id}.to = ${id} + '-' + guest;\nawait mailer.sendMail(${each.id});\n}`;
+      case 'shared-messages':
+        return `const ${each.id} = ${message};\nfor (const guest of input.lines) {\n${each.id}.step = ${id} + '-' + guest;\nawait events.forwarding(${each.id});\n}`;
+      case 'guard':
+        return `if (sizeOf(await ${count()}) > ${each.isTaken ? 0 : 99}) return { isEarly: true, seen };`;
+      case 'callee': {
+        const parameters = `input${type(inputType)}, seen${type('number[]')}`;
+        called.push(
+          `${isMethod ? 'async' : 'async function'} ${each.id}(${parameters}) {\n${block(each.body, place)}\n}`,
+        );
+        return `await ${isMethod ? 'this.' : ''}${each.id}(input, seen);`;
+      }
       case 'background-write':
         tops.add(
           "async function audit(id) {\nawait fetch('https://partner.invalid/audit');\nawait saveItem(id);\n}\n\n",
@@ -131,7 +147,7 @@ export function render(program: Program, style: Style): Files {
       case 'read':
         // Beside its own transaction, the old code would read through another connection and miss its writes.
         if (place.isInTransaction) return '';
-        return `seen.push(sizeOf(await ${isInjected ? `${own('items')}.count()` : syntax.count(root)}));`;
+        return `seen.push(sizeOf(await ${count()}));`;
       case 'external':
         return `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });`;
       case 'publish':
@@ -185,7 +201,7 @@ export function render(program: Program, style: Style): Files {
   const statements = `${work}\nreturn { isEarly: false, seen };`;
   const scope = `{ stage: 'dual-publish', events: [{ type: 'item.added', transport: '${bus}', destinations: ['items'] }], savepoints: true, send: 'caught' }`;
   const body = `const seen${type('number[]')} = [];\n${isScoped ? `return withOutbox(${scope}, async () => {\n${statements}\n});` : statements}`;
-  const signature = `place${seed}(input${type('{ isUrgent: boolean; isGift: boolean; lines: string[] }')})`;
+  const signature = `place${seed}(input${type(inputType)})`;
   const injection = `constructor(\n@InjectRepository(Item) private readonly items: Repository<Item>,\nprivate readonly db: DataSource,\nprivate readonly ${client}: ${bus === 'amqp' ? 'Channel' : 'Producer'},\n) {}\n\n`;
   const others = called.map((text) => `\n\n${text}`).join('');
   const functions = subscription?.isInline === true ? [] : [`${signature} {\n${body}\n}`];
@@ -237,7 +253,7 @@ export function render(program: Program, style: Style): Files {
     itemStore: `class BaseStore {\n${add}\n}\n\nclass ItemStore extends BaseStore {}\n\nexport const itemStore = new ItemStore();`,
   });
   const modules = {
-    orders: called.length === 0 || isJavaScript ? handler : `${syntax.own?.type[0] ?? ''}\n\n${handler}`,
+    orders: !handler.includes('handle(tx') || isJavaScript ? handler : `${syntax.own?.type[0] ?? ''}\n\n${handler}`,
     items: stores.join('\n\n'),
     events:
       wrappers.length === 0 ? '' : `class Events {\n${wrappers.join('\n\n')}\n}\n\nexport const events = new Events();`,
@@ -249,6 +265,8 @@ export function render(program: Program, style: Style): Files {
     ),
   );
 }
+
+const inputType = '{ isUrgent: boolean; isGift: boolean; lines: string[] }';
 
 const endings = {
   swallow: 'catch (error) {\nconsole.error(error);\n}',
@@ -273,7 +291,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
   '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],
-  '../row-id': ['rowId'],
+  '../row-id': ['begin', 'rowId'],
   '../db': ['db', 'Item'],
   '../size': ['sizeOf'],
   './events': ['events'],

@@ -115,7 +115,7 @@ export function shapesOf({ body, style, subscription }: Program, syntax: OrmSynt
     if (each.kind === 'default') return (each.shape !== 'update-of-no-row' || syntax.orm in updates) && each.shape;
     if ('shape' in each) return hasShape(syntax, each.shape) && `${each.shape}-${each.kind}`;
     if (each.kind === 'try') return each.response && 'response';
-    return ['payment', 'background-write', 'loop'].includes(each.kind) && each.kind;
+    return /^(?:payment|background-write|loop|guard|callee|shared-.*)$/.test(each.kind) && each.kind;
   });
   return [...new Set([...names, style, subscription?.recordsFailure && 'response'])].filter(
     (each) => typeof each === 'string',

@@ -8,6 +8,9 @@ export interface Told {
   answered(kind: string, choice?: string): boolean;
 }
 
+/** No answer or note allows a quiet scope anything. It keeps the work before an error, as the legacy code does. */
+export const toldNothing: Told = { keeps: true, logsArguments: false, answered: () => false };
+
 export function toTold(answers: Readonly<Record<string, string>>, notes: readonly string[] = []): Told {
   const answered: Told['answered'] = (kind, choice) =>
     Object.entries(answers).some(([id, value]) => id.startsWith(`${kind}:`) && value === (choice ?? value));

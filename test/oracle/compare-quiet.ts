@@ -1,0 +1,131 @@
+// A quiet rewrite may differ from the old handler only in what the promise names. No note or answer allows more.
+import { isDeepStrictEqual } from 'node:util';
+import type { Runs } from './compare.js';
+import { all, type Statement } from './grammar.js';
+import type { Outcome } from './host.js';
+import type { Message, Observation } from './recorder.js';
+
+const stepsOf = (messages: readonly Message[]): string[] => messages.map(({ body }) => String(body['step']));
+const idsOf = (statements: readonly Statement[]): string[] =>
+  statements.flatMap((each) => ('id' in each ? each.id : []));
+/** A step is the id of its statement, with a suffix in a loop. */
+const idOf = (step: string): string => /^s\d+/.exec(step)?.[0] ?? step;
+const statementOf = ({ program }: Runs, step: string): Statement | undefined =>
+  all(program.body).find((each) => 'id' in each && each.id === idOf(step));
+const failedSend = ({ fault }: Runs): string | null => (fault?.kind === 'publish' ? fault.id : null);
+
+/** Whether the code does not wait for a step, so that its moment is a matter of timing. */
+function isLoose(runs: Runs, step: string): boolean {
+  const each = statementOf(runs, step);
+  if (each === undefined) return true;
+  if (each.kind === 'default') return each.shape.startsWith('unawaited');
+  return each.kind === 'publish' ? !each.isAwaited : /^(?:unawaited|for-each|background)-write$/.test(each.kind);
+}
+
+/** Whether a step stands in a transaction of the code's own. A message there is a phantom, and may follow the commit. */
+function isInTransaction({ program, hasTransactions }: Runs, step: string): boolean {
+  const inner = all(program.body).flatMap((each) => (each.kind === 'transaction' ? all(each.body) : []));
+  return hasTransactions && idsOf(inner).includes(idOf(step));
+}
+
+/** Returns the runs of the old handler of which the rewritten one has to match one. A phantom that fails has committed by then. */
+function expectedOf(runs: Runs): readonly Outcome[] {
+  const failed = failedSend(runs);
+  return failed !== null && isInTransaction(runs, failed) ? [runs.old, runs.undisturbed] : [runs.old];
+}
+
+function differs(view: (outcome: Outcome, runs: Runs) => unknown): (runs: Runs) => boolean {
+  return (runs) => !expectedOf(runs).some((each) => isDeepStrictEqual(view(each, runs), view(runs.rewritten, runs)));
+}
+
+function inPlace({ observed }: Outcome, runs: Runs): readonly Observation[] {
+  return observed.filter(({ kind, step }) => kind === 'call' || !isInTransaction(runs, step));
+}
+
+/** The calls and sends: in their order, and those that nothing waits for in any. */
+function effectsOf(outcome: Outcome, runs: Runs): unknown {
+  const list = (loose: boolean): string[] =>
+    inPlace(outcome, runs)
+      .filter(({ step }) => isLoose(runs, step) === loose)
+      .map(({ kind, step, content }) => `${kind} ${step} ${content}`);
+  return [list(false), list(true).sort()];
+}
+
+/** The committed rows that a call or a send can count on. */
+function dueAt({ seen, begun }: Observation, runs: Runs): string[] {
+  return seen.filter((id) => begun.includes(id) && !isLoose(runs, id));
+}
+
+/** Whether another connection misses a row that it saw before, or sees one sooner. */
+function seesOtherRows(runs: Runs, old: Outcome): boolean {
+  return inPlace(old, runs).some((before) => {
+    const after = runs.rewritten.observed.find(({ kind, step }) => kind === before.kind && step === before.step);
+    if (after === undefined || isLoose(runs, before.step)) return false;
+    const due = dueAt(before, runs);
+    const isSooner = before.kind === 'call' && dueAt(after, runs).some((id) => !due.includes(id));
+    return isSooner || due.some((id) => !after.seen.includes(id));
+  });
+}
+
+/** Whether a crash between two commits would leave more than the stated protection allows. */
+function breaksProtection(runs: Runs): boolean {
+  const { program, protection, fault, old, rewritten, responses } = runs;
+  const { commits } = rewritten;
+  if (protection === 'gap' || commits === null || fault !== null || old.error !== null) return false;
+  const sends = old.observed.filter(
+    ({ kind, step }) => kind === 'send' && step in commits && !responses.includes(idOf(step)),
+  );
+  // The protection is that of the handler, and not of its caller.
+  const handler = idsOf(all(all(program.body).find(({ kind }) => kind === 'callee')?.body ?? program.body));
+  return sends.some(({ step, begun }, at) => {
+    const announced = sends.slice(0, at).findLast((earlier) => earlier.begun.length < begun.length)?.begun ?? [];
+    const own = begun
+      .slice(announced.length)
+      .filter((id) => id in commits && handler.includes(idOf(id)) && !isLoose(runs, id));
+    const isApart = (id: string): boolean => commits[id] !== commits[step];
+    return protection === 'all-writes' ? own.some(isApart) : own.length > 0 && own.every(isApart);
+  });
+}
+
+/** Each rule returns true if it is broken. */
+export const quietRules = {
+  'other-result': differs(({ result, error }, runs) => [runs.hasUnawaitedWrite || result, error]),
+  'other-rows': differs(({ items }) => items),
+  'other-effects': differs(effectsOf),
+  'other-visible-rows': (runs: Runs) => expectedOf(runs).every((old) => seesOtherRows(runs, old)),
+  'stale-cache': ({ old, rewritten }: Runs) => rewritten.staleEntries > old.staleEntries,
+  'phantom-lost': (runs: Runs) => {
+    const { old, rewritten } = runs;
+    const delivered = stepsOf([...rewritten.sent, ...rewritten.stored]);
+    const isDue = ({ body }: Message): boolean => rewritten.items.includes(String(body['about'])) && old.error === null;
+    return stepsOf(old.sent.filter(isDue)).some((step) => step !== failedSend(runs) && !delivered.includes(step));
+  },
+  'message-without-write': ({ rewritten: { sent, stored, items } }: Runs) =>
+    [...sent, ...stored].some(({ body }) => body['about'] !== null && !items.includes(String(body['about']))),
+  'new-message': (runs: Runs) => {
+    const { old, rewritten, undisturbed } = runs;
+    // The messages that were stored together with one whose send failed are delivered later too.
+    const known = stepsOf([...old.sent, ...(failedSend(runs) === null ? [] : undisturbed.sent)]);
+    const sent = stepsOf(rewritten.sent);
+    return (
+      new Set(sent).size < sent.length || [...sent, ...stepsOf(rewritten.stored)].some((step) => !known.includes(step))
+    );
+  },
+  'send-without-row': (runs: Runs) => {
+    const { rewritten, fault, withdraws } = runs;
+    const isExcused = (step: string): boolean => fault?.kind === 'outbox' || (step === failedSend(runs) && withdraws);
+    const events = stepsOf(rewritten.sent.filter(({ body }) => body['about'] !== null));
+    return events.some((step) => !isExcused(step) && !stepsOf(rewritten.stored).includes(step));
+  },
+  /** A `catch` that writes may undo the work, so the message whose send failed must not be delivered later. */
+  'announces-undone-work': (runs: Runs) => {
+    const { old, rewritten, undisturbed, responses } = runs;
+    const isUndone = old.items.some((id) => responses.includes(idOf(id)) && !undisturbed.items.includes(id));
+    return (
+      isUndone &&
+      isDeepStrictEqual(old.items, rewritten.items) &&
+      stepsOf(rewritten.stored).includes(failedSend(runs) ?? '')
+    );
+  },
+  'protection-broken': breaksProtection,
+};
