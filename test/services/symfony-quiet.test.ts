@@ -99,6 +99,21 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await state()).toEqual({ purchases: [], rows: 0, sent: [1] });
     });
 
+    it('sends a message that precedes its flush if a caller flushes after an error, and only then', async () => {
+      await run(`
+        $fail = fn (int $id) => $this->attempt(fn () => $quiet(
+          fn () => [$this->em->persist(new Purchase($id)), $this->send(new OrderPlaced($id)), throw new DomainException()],
+          afterFlush: [OrderPlaced::class],
+        ));
+        $fail(1);
+        $this->em->clear();
+        $fail(2);
+        $this->getApplication()->getKernel()->getContainer()->get('doctrine')->resetManager();
+        $fail(3);
+        $this->em->flush();`);
+      expect(await state()).toEqual({ purchases: [3], rows: 1, sent: [3] });
+    });
+
     it('sends nothing for a write that its connection has lost', async () => {
       const kill = isPostgres
         ? `$other->fetchOne('SELECT pg_terminate_backend(?, 10000)', [$db->fetchOne('SELECT pg_backend_pid()')])`

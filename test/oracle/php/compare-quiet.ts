@@ -7,6 +7,7 @@ import type { Message, Outcome, Snapshot } from './host.js';
 const stepOf = ({ fault }: Runs, kind: string): string | undefined =>
   fault?.startsWith(`${kind} `) === true ? fault.slice(kind.length + 1) : undefined;
 const statementOf = (step: string): string => step.replace(/-\d.*/, '');
+const roundOf = (label: string): number => Number(/-(\d)/.exec(label)?.[1] ?? Infinity);
 const stepsOf = (messages: readonly Message[]): string[] => messages.map(({ step }) => step);
 const accepted = ({ sent }: Outcome): Message[] => sent.filter(({ isRefused }) => !isRefused);
 const isCommitted = ({ about }: Message, { items }: Outcome): boolean => about !== null && items.includes(about);
@@ -81,7 +82,10 @@ function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
       const waited = rewritten.snapshots.find((each) => each.rows.includes(earlier.step) && !each.rows.includes(step));
       return [...earlier.seen, ...(isPhantom(runs, earlier.step) ? (waited?.items ?? []) : [])];
     });
-    const own = seen.filter((label) => !announced.includes(label));
+    // What a round of a loop writes after its publish is not what the next round announces.
+    const isRepeated = old.sent.slice(0, at).some((each) => statementOf(each.step) === statementOf(step));
+    const isOfEarlierRound = (label: string): boolean => isRepeated && roundOf(label) < roundOf(step);
+    const own = seen.filter((label) => !announced.includes(label) && !isOfEarlierRound(label));
     const isThere = (label: string): boolean => items.includes(label);
     return own.length > 0 && (protection === 'all-writes' ? own.some(isThere) : seen.every(isThere));
   });

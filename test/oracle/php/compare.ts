@@ -88,7 +88,7 @@ const rules = {
   'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
   'other-external-calls': (runs: Runs) =>
     isCalm(runs) && !isDeepStrictEqual(runs.old.external, runs.rewritten.external),
-  'notice-before-commit': ({ program, old, rewritten, questions }: Runs) =>
+  'notice-before-commit': ({ program, old, undisturbed, rewritten, questions }: Runs) =>
     !questions.includes('external') &&
     !questions.includes('by-hand') &&
     all(program.body).some(
@@ -97,7 +97,7 @@ const rules = {
         each.shape !== 'http-get' &&
         each.shape !== 'search' &&
         rewritten.inTransaction.includes(each.id) &&
-        !old.inTransaction.includes(each.id),
+        ![...old.inTransaction, ...undisturbed.inTransaction].includes(each.id),
     ),
   'other-messages': (runs: Runs) => {
     const { old, rewritten, stage } = runs;

@@ -15,6 +15,9 @@ final class UnflushedMessages
     /** @var list<array{scope: ?Scope, hasWritten: \Closure, release: \Closure, undo: ?\Closure, hadWritten?: bool}> */
     private array $waiting = [];
 
+    /** The unit of work that has the changes of the messages whose scopes have failed. */
+    private ?\WeakReference $unit = null;
+
     public function __construct(private EntityManagerInterface $entityManager) {}
 
     /** Calls $release after the next flush, or else $undo if the message is dropped. */
@@ -38,6 +41,8 @@ final class UnflushedMessages
             if ($isOpen ? null === $error || $each['hasWritten']() : $each['hadWritten'] ?? true) {
                 $each['release']();
             } elseif ($isOpen && !($error instanceof DatabaseException)) {
+                $this->dropIfReset();
+                $this->unit = \WeakReference::create($this->entityManager->getUnitOfWork());
                 $this->waiting[] = ['scope' => null] + $each;
             } else {
                 $each['undo']?->__invoke();
@@ -47,6 +52,7 @@ final class UnflushedMessages
 
     public function postFlush(): void
     {
+        $this->dropIfReset();
         [$flushed, $this->waiting] = [$this->waiting, []];
         foreach ($flushed as $each) {
             $each['release']();
@@ -55,11 +61,24 @@ final class UnflushedMessages
 
     public function onClear(): void
     {
-        foreach ($this->takeOf(null) as $each) {
-            $each['undo']?->__invoke();
-        }
+        $this->dropThoseOfFailedScopes();
         foreach ($this->waiting as $index => $each) {
             $this->waiting[$index]['hadWritten'] = $each['hasWritten']();
+        }
+    }
+
+    /** resetManager() drops the changes without an event. */
+    private function dropIfReset(): void
+    {
+        if ($this->unit?->get() !== $this->entityManager->getUnitOfWork()) {
+            $this->dropThoseOfFailedScopes();
+        }
+    }
+
+    private function dropThoseOfFailedScopes(): void
+    {
+        foreach ($this->takeOf(null) as $each) {
+            $each['undo']?->__invoke();
         }
     }
 
