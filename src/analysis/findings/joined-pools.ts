@@ -17,6 +17,11 @@ const BELOW: Readonly<Record<string, string>> = {
 /** What the analysis calls a write whose ORM it has lost track of. */
 const GUESSED = /^(?:database|repository)$/;
 
+/** Whether the service of a file has joined its pool. */
+export function hasJoinedPool(file: string, joinsAtPool: JoinsAtPool): boolean {
+  return joinsAtPool(file, { orm: 'database' });
+}
+
 export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
   if (!outboxes.some((outbox) => hasJoinCode(workspace, { outbox }))) return () => false;
   const services = resolveServices(workspace, config);

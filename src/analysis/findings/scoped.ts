@@ -10,7 +10,7 @@ import {
 } from '../../core/finding.js';
 import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
-import type { JoinsAtPool } from './joined-pools.js';
+import { hasJoinedPool, type JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
 export interface Staged {
@@ -28,7 +28,7 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
   for (const finding of all) {
-    const whole = quietScopeOf(finding, calls) ?? scopeOf(finding, calls, joinsAtPool);
+    const whole = quietScopeOf(finding, calls, joinsAtPool) ?? scopeOf(finding, calls, joinsAtPool);
     const scope = whole ?? scopeOf(withinRound(finding, calls), calls, joinsAtPool);
     if (scope === undefined) {
       findings.push(finding);
@@ -71,17 +71,20 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
   return { findings, safe, stored };
 }
 
-/** A quiet scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
-function quietScopeOf({ handler, publish }: Finding, calls: ScopeCalls): ScopeCall | undefined {
+/** With a joined pool, a quiet scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
+function quietScopeOf(
+  { handler, publish }: Finding,
+  calls: ScopeCalls,
+  joinsAtPool: JoinsAtPool,
+): ScopeCall | undefined {
   const around = [...calls.scopes.values()].filter((scope) => holds(scope, publish));
   const own = around.find(
     ({ span, protection }) =>
       protection !== undefined && (isWithin(span, handler.span) || isDecoratorOf(span, handler.span)),
   );
   const listing = own?.events.length === 0 ? around.find(({ events }) => events.length > 0) : own;
-  return own !== undefined && listing !== undefined && isCaptured(publish, calls)
-    ? { ...own, events: listing.events }
-    : undefined;
+  if (own === undefined || listing === undefined || !hasJoinedPool(handler.file, joinsAtPool)) return undefined;
+  return isCaptured(publish, calls) ? { ...own, events: listing.events } : undefined;
 }
 
 function isDecoratorOf(scope: Span, method: Span): boolean {
