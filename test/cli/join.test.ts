@@ -161,6 +161,45 @@ describe('the first set-up', () => {
   });
 });
 
+describe('an inbox with a joined pool', () => {
+  const subscriber = (isolation) => `import { Controller } from '@nestjs/common';
+import { EventPattern, Payload } from '@nestjs/microservices';
+import { DataSource, Entity, PrimaryColumn } from 'typeorm';
+@Entity()
+export class Parcel {
+  @PrimaryColumn() id: string;
+}
+@Controller()
+export class Parcels {
+  constructor(private readonly dataSource: DataSource) {}
+
+  @EventPattern('order.paid')
+  async onPaid(@Payload() event: { id: string }): Promise<void> {
+    await this.dataSource.transaction(${isolation}async (manager) => {
+      await manager.insert(Parcel, { id: event.id });
+    });
+  }
+}
+`;
+  async function inbox(isolation, ...flags) {
+    const { run } = project(['typeorm', '@nestjs/typeorm', '@nestjs/microservices', 'pg'], {
+      'src/app.module.ts': nest('TypeOrmModule', '@nestjs/typeorm'),
+      'src/parcels.ts': subscriber(isolation),
+    });
+    await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', ...flags);
+    return run('inbox', 'Parcels.onPaid');
+  }
+
+  it('is a scope, although the explicit form would fit', async () => {
+    expect((await inbox('')).patch).toContain('await withInbox(');
+  });
+
+  it('is refused where only the explicit form would fit', async () => {
+    expect(await inbox("'SERIALIZABLE', ")).toMatchObject({ outcome: 'refused' });
+    expect((await inbox("'SERIALIZABLE', ", '--form', 'explicit')).patch).toContain('await isFirstDelivery(');
+  });
+});
+
 describe('a service whose pool is not joined', () => {
   const rulesOf = async ({ run }) => (await run('check')).problems.map(({ rule }) => rule);
 
