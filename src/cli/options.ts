@@ -145,7 +145,7 @@ export interface MigrationOptions extends WriteOptions {
   readonly tool?: string;
   /** Database to write for. */
   readonly database?: 'postgresql' | 'mysql' | 'mariadb' | 'sqlite';
-  /** The form that rewrites of the service try first. */
+  /** The form of the service's rewrites. */
   readonly form?: 'explicit' | 'captured';
   /** Name of the migration. */
   readonly name?: string;

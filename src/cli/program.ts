@@ -168,7 +168,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--form <form>',
-        "write out the transaction and a call of 'store', or wrap the existing code in a scope; by default outboxify chooses",
+        "write out the transaction and a call of 'store', or wrap the existing code in a scope; by default a scope if the pool is joined",
       ).choices(['explicit', 'captured']),
     )
     .option(
@@ -297,7 +297,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--form <form>',
-        "form that this service's rewrites try first; 'explicit' does not join the connection pool",
+        "form of this service's rewrites; 'explicit' does not join the connection pool",
       ).choices(['explicit', 'captured']),
     )
     .option('--manual', "Node: also generate 'store' or 'isFirstDelivery', for code that you change by hand")

@@ -138,7 +138,7 @@ export interface ServiceConfig {
   readonly runtimeImport?: string;
   /** Name of the environment variable that holds the connection string; never the string itself. */
   readonly databaseUrlEnv: string;
-  /** The form that rewrites try first. Missing: the captured one if the pool is joined, else the explicit one. */
+  /** The form of the service's rewrites. Missing: the captured one if the pool is joined, else the explicit one. */
   readonly form?: 'explicit' | 'captured';
   /** @internal The PSR-4 roots of its composer.json that lie outside `root`. */
   readonly [OUTER_FOLDERS]?: readonly string[];
