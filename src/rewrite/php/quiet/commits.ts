@@ -62,7 +62,9 @@ export function planCommits(
   const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
   const writes = plan.steps.filter((step) => isWrite(step) && isIn(region, step));
   const senders = spans.filter((span) => sendsInPlace(plan, span));
+  // The run time would delay another publish of a listed class too.
   const isTogether =
+    !barriers.some(({ kind }) => kind === 'publish') &&
     senders.some((span) => repeats(span) || spans.some((next) => leadsTo(span.publish, next.publish))) &&
     senders.every(({ publish }) =>
       canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),

@@ -93,7 +93,8 @@ function positionOf({ steps, isJoined }: ScopePlan, span: Omit<Span, 'position'>
   const usual = isInside ? 'inside' : 'behind';
   if (later.length === 0) return usual;
   const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
-  if (earlier.length === 0 && !followsWrite) return 'ahead';
+  const isMixed = later[0]?.kind === 'statement' && later.some(({ kind }) => kind === 'flush');
+  if (earlier.length === 0 && !followsWrite) return isMixed ? 'between' : 'ahead';
   const lastFlush = earlier.findLast(({ kind }) => kind === 'flush')?.index ?? -1;
   const isPersisted = steps.some(
     (step) =>
