@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
-import { outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
+import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -44,6 +44,9 @@ const caughtFlush: Program = {
   body: [...unflushed.body.slice(2), { kind: 'try', id: 's4', ending: 'swallow', body: [{ kind: 'flush', id: 's5' }] }],
 };
 
+/** Publishes ahead of a flush, and in transactions that write nothing or have failed. */
+const ONCE_DIFFERED = [114, 133, 175, 1053, 1154, 1177, 1209];
+
 const between = (statement: Statement, seed: number): Program => ({
   seed,
   callers: ['plain', 'wrapped'],
@@ -60,7 +63,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
-      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 24)],
+      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 18), ...ONCE_DIFFERED.map(generate)],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);

@@ -77,7 +77,7 @@ const lacksServices = !php.available || !rabbitmq.available || !database.availab
 describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfonyRelease), fourthSymfonyRelease])(
   'the Symfony project of $version',
   (release) => {
-    it('takes a further rewrite in the explicit form and an inbox without update, and runs', async () => {
+    it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
       const app = await openApp(release);
       await app.outboxify('check', '--db', database.url);
       await app.outboxify(
@@ -85,8 +85,8 @@ describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfony
         'GuestController.changeEmail',
         '--to',
         'dual-publish',
-        '--form',
-        'explicit',
+        '--answer',
+        'gap:src/Controller/GuestController.php:GuestController.changeEmail=close',
         '--write',
       );
       await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
@@ -113,8 +113,9 @@ describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfony
       await eventually(countNoted, (count) => count === noted + 2);
       expect(await deliver(app)).toBe(5 + 2 * 2);
       expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+      const left = await countNoted();
       await server.post('/guests/1/email', { email: 'zoe@example.org' });
-      await eventually(countNoted, (count) => count === noted + 3);
+      await eventually(countNoted, (count) => count === left + 1);
     });
   },
 );

@@ -15,7 +15,7 @@ final class HeldTransaction
     private const MAX_WRITES = 8;
     private const LOCK_NOT_AVAILABLE = '55P03';
 
-    /** How many statements and transactions of the application have succeeded. */
+    /** How many of the application's writes have succeeded. A transaction counts as one. */
     public int $totalWrites = 0;
 
     /** Why writes that the application takes for committed are gone. */
@@ -126,7 +126,9 @@ final class HeldTransaction
         }
         $isOwnWrite = StatementKind::WRITE === $kind && !$this->isJoining;
         if ($this->isInTransaction) {
-            $this->insertId = $isOwnWrite ? null : $this->insertId;
+            if ($isOwnWrite) {
+                [$this->insertId, $this->writes] = [null, 1];
+            }
             // On MySQL, the first read fixes what all later ones see.
             $seals = StatementKind::OTHER === $kind || (StatementKind::READ === $kind && !$this->isPostgresql);
             $this->isSealed = $this->isSealed || $seals;
@@ -177,11 +179,11 @@ final class HeldTransaction
             return;
         }
         if ($wasOpen && null !== $this->driver && $this->holdsWrites && $this->canCommit()) {
-            [$this->isHolding, $this->writes] = [true, 1];
+            $this->isHolding = true;
         } else {
             $commit();
         }
-        $this->totalWrites += $this->isJoining ? 0 : 1;
+        $this->totalWrites += $this->writes;
     }
 
     public function onRollBack(\Closure $rollBack): void

@@ -8,12 +8,15 @@ use App\Outbox\Runtime\Doctrine\HeldTransaction;
 use App\Outbox\Runtime\Doctrine\HoldingConnection;
 use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Psr\Log\LoggerInterface;
 
 /** @internal runs quiet scopes: a publish is stored, the held write commits, and then the message is sent */
 final class QuietScopes
 {
+    private const TRANSACTION_ABORTED = '25P02';
+
     /** @var list<array{QuietPublish, \Closure}> stored, and to be sent after the next commit */
     private array $due = [];
 
@@ -182,6 +185,11 @@ final class QuietScopes
                 $id = null === $held ? $insert() : (null === $held->loss ? $held->join($insert) : throw $held->loss);
                 $publish->rowIds += null === $id ? [] : [$key => $id];
             } catch (\Throwable $error) {
+                // The row would be rolled back anyway, so the work goes on to its own error.
+                $isDoomed = $error instanceof DriverException && self::TRANSACTION_ABORTED === $error->getSQLState();
+                if ($isDoomed && $publish->scope->lists($message)) {
+                    continue;
+                }
                 if (null === $publish->send || null !== $held?->loss) {
                     throw $error;
                 }

@@ -2,7 +2,7 @@ import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { gapQuestion } from '../../engine/questions/protection.js';
-import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
+import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../rules/callers.js';
 import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
@@ -54,7 +54,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   const barriers = findBarriers(survey, publishes);
   const regions = findQuietRegions(survey, handler, { spans: found, barriers });
   if (regions === null) return refuseAsScattered(plan, findings);
-  const spans = withClearPositions(survey, found, regions);
+  const spans = withClearPositions(survey, { spans: found, barriers }, regions);
   checkFlushingCallers(plan, handler);
   if (!survey.isJoined) checkFlushAfterScope(plan, handler);
 
@@ -176,6 +176,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     afterFlush: [...new Set(afterFlush)],
     isInTransaction:
       plan.isJoined ||
+      hasCallerWithTransaction(code, handler) ||
       findOuterTransactions({ ...plan, steps: survey.steps }).length > 0 ||
       spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
     withdraws: reaction !== undefined,

@@ -62,12 +62,13 @@ function findLaterWrites(writes: readonly Step[], publish: Step): readonly Step[
 /** The run time tells by its class whether a message waits, so none does if another of its scope and class may not. */
 export function withClearPositions(
   plan: ScopePlan,
-  spans: readonly Span[],
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
   regions: readonly Region[],
 ): readonly Span[] {
-  const regionOf = ({ publish }: Span): Region | undefined =>
+  const regionOf = ({ publish }: Pick<Span, 'publish'>): Region | undefined =>
     regions.find((region) => contains(region, rootOf(publish).node));
   const isAmbiguous = (span: Span): boolean =>
+    barriers.some((publish) => publish.kind === 'publish' && regionOf({ publish }) === regionOf(span)) ||
     spans.some(
       (other) =>
         /^(?:behind|between)$/.test(other.position) &&

@@ -3,12 +3,13 @@ import { isSameSpan } from '../../../core/place.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Analysis } from '../../../analysis/analysis.js';
+import type { PhpNode } from '../../../frontends/php/syntax.js';
 import type { PhpCode } from '../trace/code.js';
 import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 import { surveyOf } from '../trace/traces.js';
 import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { isWrite, rootOf } from '../trace/steps.js';
-import { RUNS_TRANSACTION } from '../trace/actions.js';
+import { isQuietScope, RUNS_TRANSACTION } from '../trace/actions.js';
 import { mayLeaveFlush } from './flushes.js';
 
 const callsByCallee = oncePerObject((analysis: Analysis) =>
@@ -79,6 +80,22 @@ function findPlainFlush(
     if (found !== null) return found;
   }
   return null;
+}
+
+/** Whether a known caller, or a bus on the way from it, runs a function in a transaction. */
+export function hasCallerWithTransaction(code: PhpCode, fn: Located, seen = new Set<PhpNode>()): boolean {
+  if (seen.has(fn.node)) return false;
+  seen.add(fn.node);
+  return callsOf(code, fn).some((call) => {
+    const site = code.project.locate(call.span);
+    const caller = site === null ? undefined : methodAround(site);
+    if (site === null) return false;
+    const isQuiet = ancestorsOf(site.node).some((node) => isQuietScope({ file: site.file, node }));
+    return (
+      (isInTransaction(site, call) && !isQuiet) ||
+      (caller !== undefined && hasCallerWithTransaction(code, caller, seen))
+    );
+  });
 }
 
 function isInTransaction({ file, node }: Located, { deliveries, effects }: ResolvedCall): boolean {
