@@ -24,7 +24,7 @@ export const stageRegression: CodeRule = {
   title: 'A handler that stored its event does not store it any more',
   severity: 'error',
   problem:
-    'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again: its event can be lost.',
+    'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again or has a new gap: its event can be lost.',
   solution:
     'Restore the scope or the call of `store`. If the step back is intended, accept it with `outboxify check --update-baseline`.',
 };

@@ -21,6 +21,7 @@ export function toBaseline(handlers: readonly HandlerState[]): readonly Baseline
       file,
       handler: name,
       event: eventOf(finding),
+      ...(finding.protection === 'gap' && { gap: true }),
     }));
     const stored = events.filter((event) => !published.some((entry) => entry.event === event));
     return [
@@ -57,8 +58,11 @@ export function compareWithBaseline(
     return origin === undefined ? [newProblem(entry, about, baseline === null)] : [];
   });
   const stillGone = gone.filter((known) => ![...moved.values()].includes(known));
+  const protectedBefore = (baseline ?? []).filter(({ stage, gap }) => stage !== 'legacy' && gap !== true);
+  const newGaps = today.filter((entry) => entry.gap === true && protectedBefore.some((known) => isSame(known, entry)));
   return [
     ...problems,
+    ...newGaps.map((entry) => newGap(entry, aboutOf(entry))),
     ...[...moved].map(([entry, origin]) => move(entry, origin, aboutOf(entry))),
     ...stillGone.map(stale),
   ];
@@ -108,6 +112,11 @@ function newProblem(entry: BaselineEntry, { line, fix }: About, isFirst: boolean
 function regression(entry: BaselineEntry, before: BaselineEntry, { line, fix }: About): KeyedProblem {
   const message = `'${entry.handler}' was at '${before.stage}' for '${entry.event}' and is legacy again: its event is not stored with the write any more and can be lost.`;
   return problem(stageRegression, entry, { line, message, fix });
+}
+
+function newGap(entry: BaselineEntry, { line }: About): KeyedProblem {
+  const message = `'${entry.handler}' stored '${entry.event}' with its write and now has a gap: a crash between the two loses the event.`;
+  return problem(stageRegression, entry, { line, message, fix: `${invocation} explain ${entry.id ?? ''}` });
 }
 
 /** An accepted dual write whose file was renamed is no new one. */

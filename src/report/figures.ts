@@ -10,6 +10,8 @@ export interface Figures {
   readonly inProcess: number;
   /** Handlers of which only the names of packages say that they write and publish. */
   readonly guessed: number;
+  /** Rewritten handlers that a crash can still cost their event. */
+  readonly gaps: number;
   /** Handlers that store and still publish themselves. */
   readonly dual: number;
   readonly safe: number;
@@ -31,7 +33,8 @@ export function countFigures(result: ScanResult): Figures {
       findings,
       (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding),
     ),
-    dual: countHandlers(findings, ({ stage }) => stage === 'dual-publish'),
+    gaps: countHandlers(findings, ({ protection }) => protection === 'gap'),
+    dual: countHandlers(findings, ({ stage, protection }) => stage === 'dual-publish' && protection !== 'gap'),
     safe: safe.length,
   };
 }
@@ -56,6 +59,7 @@ export function figuresSentence({
   phantom,
   inProcess,
   guessed,
+  gaps,
   dual,
   safe,
   isComplete,
@@ -75,6 +79,8 @@ export function figuresSentence({
     parts.push(
       `${parts.length === 0 ? count(guessed, 'handler') : formatCount(guessed)} may write and publish, by the names of the packages they call`,
     );
+  if (gaps > 0)
+    parts.push(`${parts.length === 0 ? count(gaps, 'handler') : formatCount(gaps)} can still lose an event in a gap`);
   if (dual > 0)
     parts.push(
       `${parts.length === 0 ? count(dual, 'handler') : formatCount(dual)} ${dual === 1 ? 'stores' : 'store'} the event and still ${dual === 1 ? 'publishes' : 'publish'} it`,

@@ -11,6 +11,8 @@ export interface BaselineEntry {
   readonly file: string;
   readonly handler: string;
   readonly event: string;
+  /** Set if the event is stored only after the write has committed. */
+  readonly gap?: true;
 }
 
 /** How many faults of one rule were accepted in one file, in an outbox or inbox that was made by hand. */
@@ -50,7 +52,7 @@ function parse(text: string): unknown {
 }
 
 function toEntry(value: unknown): BaselineEntry {
-  const { id, stage, file, handler, event } = toObject(value);
+  const { id, stage, file, handler, event, gap } = toObject(value);
   if (
     (id !== null && typeof id !== 'string') ||
     typeof file !== 'string' ||
@@ -59,7 +61,7 @@ function toEntry(value: unknown): BaselineEntry {
   )
     throw unreadable();
   if (stage !== 'legacy' && stage !== 'dual-publish' && stage !== 'outbox-only') throw unreadable();
-  return { id, stage, file, handler, event };
+  return { id, stage, file, handler, event, ...(gap === true && { gap }) };
 }
 
 /** The change that records a baseline; a sink writes it. Sorted and without times, so that two branches merge. */

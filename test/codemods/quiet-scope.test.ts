@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { nest, nestPackages, project, save, script } from './publish-kit.js';
 
 // These tests are about verdicts, options and stages. The oracle runs such rewrites on real databases.
@@ -147,6 +148,23 @@ it('states the protection from the code, and keeps a gap as a finding at outbox-
   expect(handlers.filter(({ protection }) => protection !== undefined)).toMatchObject([
     { name: 'gap', stage: 'outbox-only', protection: 'gap' },
     { name: 'last', stage: 'outbox-only', protection: 'last-write' },
+  ]);
+});
+
+it('counts a gap in the summary of a scan, and fails check only for a new one', async () => {
+  const handlers = script(head, { gap: bodies.gap, plain: add });
+  const { cwd, run, rewrite, read, write } = await project(handlers, packages);
+  for (const name of ['gap', 'plain']) await rewrite(name, '--answer', 'gap=as-is');
+  expect((await outboxify(['scan'], { cwd })).stdout).toContain(
+    ', 1 can still lose an event in a gap, 1 stores the event and still publishes it',
+  );
+  expect((await outboxify(['status'], { cwd })).stdout).toMatch(/^ +protection gap: gap /m);
+  await run('check', '--update-baseline');
+  expect((await run('check')).problems).toEqual([]);
+  const [before, plain] = read('src/loans.js').split('function plain');
+  write('src/loans.js', `${before}function plain${plain.replace(save, '').replace('{\n', `{\n  ${save}\n`)}`);
+  expect((await run('check')).problems).toMatchObject([
+    { rule: 'stage-regression', message: expect.stringMatching(/^'plain' .* now has a gap/) },
   ]);
 });
 

@@ -97,7 +97,9 @@ function risk(finding: Finding, quote: Quote): string {
   const [handler, event] = [quote(finding.handler.name), quote(eventLabel(finding))];
   if (finding.kind === 'phantom-event')
     return `${handler} publishes ${event} before its write is committed. If the write fails, subscribers act on something that never happened.`;
-  return finding.stage === 'legacy' || finding.protection === 'gap'
+  if (finding.protection === 'gap')
+    return `${handler} commits its write before it stores ${event}. A crash in between loses the event, before and after this change.`;
+  return finding.stage === 'legacy'
     ? `${handler} commits its write and then publishes ${event}. A crash or a broker failure in between loses the event.`
     : `A crash after the commit loses the direct publish of ${event} in ${handler}. The outbox already holds the event.`;
 }

@@ -164,7 +164,7 @@ function figureLines({ outbox, inbox }: Figures): readonly string[] {
 }
 
 function line(label: string, value: string): string {
-  return `  ${label.padEnd(10)}${value}`;
+  return `  ${label.padEnd(11)}${value}`;
 }
 
 function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): readonly string[] {
