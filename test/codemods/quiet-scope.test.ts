@@ -128,6 +128,20 @@ describe('the default rewrite', async () => {
   });
 });
 
+it('commits where the code has just waited, so that no other request comes between two of its statements', async () => {
+  const post = "await axios.post('/letters', letter);";
+  const { run } = await project(
+    script(head, {
+      filled: `letter.to = id;\n  ${post}\n  ${add}`,
+      guarded: `if (!letter.isBusy) {\n    letter.isBusy = true;\n    ${post}\n  }\n  ${add}`,
+    }),
+    packages,
+  );
+  const patchOf = async (name) => (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).patch;
+  expect(await patchOf('filled')).toMatch(/commitSoFar\(\);\n\+ +letter\.to = id/);
+  expect(await patchOf('guarded')).toMatch(/\n {3}if \(!letter\.isBusy\)[^]*\n\+ +await withOutbox/);
+});
+
 it('states the protection from the code, and keeps a gap as a finding at outbox-only', async () => {
   const { run, rewrite } = await project(script(head, { gap: bodies.gap, last: bodies.callBeforeLastWrite }), packages);
   const states = async () => {

@@ -1,23 +1,70 @@
 /** Finds the statements at which a quiet scope can commit. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isAsync, isInside, statementOf } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
+import { findVariable } from '../../../editing/scope.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
+import { changedBy } from '../rules/default-places.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { meetingOf } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { fileOf, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 
-/** Returns the outermost statement that leads to a barrier and begins after all the open work has ended. */
+/**
+ * Returns the outermost statement that leads to a barrier and begins after all the open work has ended. A commit lets other
+ * requests run, so it stands where the code has just waited anyway.
+ */
 export function findPlace(state: PlanState, barrier: Step, open: readonly Step[]): Level | undefined {
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
-    const place = { frame, node: statement ?? node };
-    if (statement !== undefined && canCommitAt(state, place) && open.every((each) => hasEnded(each, place)))
-      return place;
+    const fits = (each: ts.Node): boolean =>
+      canCommitAt(state, { frame, node: each }) && open.every((step) => hasEnded(step, { frame, node: each }));
+    if (statement === undefined || !fits(statement)) continue;
+    const earlier = runBefore(statement);
+    const publishes = (each: ts.Node): boolean =>
+      indexOf(state.steps).publishes.all.some((step) => isUnder(step, { frame, node: each }));
+    const first = earlier[earlier.findLastIndex((each) => !fits(each) || publishes(each)) + 1] ?? statement;
+    return splitsSharedState(first, statement) ? undefined : { frame, node: first };
   }
   return undefined;
+}
+
+/** Returns the statements directly before one that never wait. */
+function runBefore(statement: ts.Node): readonly ts.Node[] {
+  const earlier = statementOf(statement)?.list.statements.filter((each) => each.end <= statement.pos) ?? [];
+  return earlier.slice(earlier.findLastIndex(waits) + 1);
+}
+
+function waits(node: ts.Node): boolean {
+  const isPause = (each: ts.Node): boolean => ts.isAwaitExpression(each) || each.kind === ts.SyntaxKind.AwaitKeyword;
+  return findIn(node, (each) => isPause(each) && enclosingFunction(each) === enclosingFunction(node)) !== undefined;
+}
+
+/** Whether a commit before `first` would part code that uses one shared variable without a pause, as in `if (!isBusy) { isBusy = true; … }`. */
+function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
+  const before: ts.Node[] = [];
+  for (let node = first; !isFunctionNode(node) && !ts.isCatchClause(node); node = node.parent) {
+    const { parent } = node;
+    const own = statementOf(node);
+    if (ts.isIfStatement(parent) && waits(parent.expression)) break;
+    if (ts.isIfStatement(parent)) before.push(parent.expression);
+    if (own?.statement !== node) continue;
+    before.push(...runBefore(node));
+    if (own.list.statements.some((each) => each.end <= node.pos && waits(each))) break;
+  }
+  const after =
+    statementOf(first)?.list.statements.filter((each) => each.pos >= first.pos && each.end <= last.end) ?? [];
+  const isShared = (node: ts.Node): boolean => {
+    const target = /^(?:this\.)?[\w$#]+/.exec(changedBy(node)?.getText() ?? '')?.[0];
+    if (target === undefined || enclosingFunction(node) !== enclosingFunction(first)) return false;
+    const variable = findVariable(node, target);
+    const mentions = (nodes: readonly ts.Node[]): boolean =>
+      nodes.some((root) => findIn(root, (each) => each.getText() === target) !== undefined);
+    return (variable === null || enclosingFunction(variable) === null) && mentions(before) && mentions(after);
+  };
+  return [...before, ...after].some((root) => findIn(root, isShared) !== undefined);
 }
 
 function hasEnded(step: Step, place: Level): boolean {

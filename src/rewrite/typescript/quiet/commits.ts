@@ -63,7 +63,38 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
     if (level === undefined) stuck.push(step);
     else places.push({ level, step });
   }
-  return { holds, writes, barriers, stuck, places: places.map(({ level }) => level) };
+  const flushes = indexOf(steps).writes.all.flatMap((write) => findFlushBefore(state, sends, places, write) ?? []);
+  return { holds, writes, barriers, stuck, places: [...places, ...flushes].map(({ level }) => level) };
+}
+
+/** The run time would throw the error of a stand-in from the next write, and an ORM wraps the errors of its statements. */
+function findFlushBefore(
+  state: PlanState,
+  sends: readonly Send[],
+  places: readonly Closer[],
+  write: QueryStep,
+): Closer | undefined {
+  const { steps } = state;
+  const earlier = indexOf(steps).writes.before(write).at(-1);
+  const pending = sends.filter(
+    (send) =>
+      send.mode === 'awaited' &&
+      !send.isInTransaction &&
+      send.flushAfter === null &&
+      precedes(steps, send.step, write) &&
+      (earlier === undefined || precedes(steps, earlier, send.step)),
+  );
+  const last = pending.at(-1);
+  if (
+    last === undefined ||
+    isAwaitedBy(last, write) ||
+    isUndoneWith(state, write, write) ||
+    !runsWith(last.step, write)
+  )
+    return undefined;
+  if (places.some((closer) => closes(state, closer, last.step, write))) return undefined;
+  const level = findPlace(state, write, [last.step]);
+  return level && { level, step: write };
 }
 
 /** A write that follows the last message has nothing to commit with. */

@@ -75,10 +75,10 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
   return notice === null ? draft : planFor({ ...state, steps: state.steps.filter((step) => step !== notice) }, notice);
 }
 
-/** Inside a transaction of the code's own, the scope leaves that transaction as it is. */
+/** Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the publish. */
 function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
   const isOpen = ({ order }: Write): boolean => order === 'pending' || order === 'after';
-  const inner = findings.every(({ writes }) => writes.length > 0 && writes.every(isOpen))
+  const inner = findings.every(({ writes }) => writes.some(({ order }) => order === 'pending') && writes.every(isOpen))
     ? findSpanInTransaction(code, fn, findings)
     : null;
   const opensInside = findings.some(({ writes }) =>

@@ -69,7 +69,9 @@ function findGaps(
 ): readonly Level[] {
   const { steps } = state;
   const { step } = send;
-  if (send.isInTransaction || !writes.some((write) => mayPrecede(steps, write, step))) return [];
+  // The run time finds a caller's transaction only by a query in it.
+  if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
+  if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
   if (send.lostWork !== null) return [send.lostWork];
   const isMended = (barrier: Step): boolean => {
     const isSameRound = precedes(steps, barrier, step);

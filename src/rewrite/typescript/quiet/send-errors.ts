@@ -15,7 +15,7 @@ import {
   type Step,
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
-import { catchesAround, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
+import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
 import { mayPrecede, precedes, runsWith } from './order.js';
 import { hasEffect, type Send } from './sends.js';
@@ -28,7 +28,7 @@ export function routeError(
   deferred: readonly Send[],
 ): Pick<Send, 'mode' | 'flushAfter'> | null {
   const { step, flow } = send;
-  const catches = catchesOf(step);
+  const catches = catchesOf(state, step);
   const [innermost] = catches;
   const logged = { mode: send.mode, flushAfter: null };
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
@@ -54,8 +54,23 @@ export function routeError(
   return flushAfter(state, innermost, last);
 }
 
-function catchesOf(step: Step): readonly Catch[] {
-  return catchesAround(step).filter((each) => !passesOn(each));
+/** A `finally` with effects counts too: an error that came up only there would end it early. */
+function catchesOf(state: ScopeState, step: Step): readonly Catch[] {
+  const acts = (block: Level): boolean =>
+    state.steps.some(
+      (each) =>
+        isUnder(each, block) &&
+        (isPublish(each) || (hasEffect(state, each) && !(each.kind === 'external' && each.role === 'broker'))),
+    );
+  return levelsOf(step).flatMap((level) => {
+    const { frame } = level;
+    const catches = catchesAt(level).filter((each) => !passesOn(each));
+    return ancestorsOf(level).flatMap((node) => {
+      const body = ts.isTryStatement(node) ? node.finallyBlock : undefined;
+      const isEnding = body !== undefined && !isInside(level.node, body) && acts({ frame, node: body });
+      return [...catches.filter((each) => each.node === node), ...(isEnding ? [{ frame, node, body }] : [])];
+    });
+  });
 }
 
 /** A commit after a statement throws the errors of its sends inside the `try`. */
@@ -110,7 +125,7 @@ function failsAlike(
   );
   if (isParallel || changesOuterState(state, step)) return false;
   const isCaughtAlike = (other: Step): boolean => {
-    const own = catchesOf(other);
+    const own = catchesOf(state, other);
     return own.length === catches.length && own.every((each, at) => isSameCatch(each, catches[at]));
   };
   const flushes = (other: Step): boolean =>

@@ -229,7 +229,7 @@ function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | un
 const CHANGES_RECEIVER = /^(?:set\w*|update|reload|(?:in|de)crement|push|pop|shift|splice|sort|add|delete|clear)$/;
 
 /** Returns the expression whose object a node changes, or null. */
-function changedBy(node: ts.Node): ts.Node | null {
+export function changedBy(node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return assignedBy(node);
   if (/^(?:assign|merge|remove|refresh)$/.test(methodOf(node))) return node.arguments[0] ?? null;
   return CHANGES_RECEIVER.test(methodOf(node)) && ts.isPropertyAccessExpression(node.expression)
