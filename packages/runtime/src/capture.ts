@@ -113,7 +113,8 @@ export function sendAs<T>(send: SendMode, call: () => T, ownRoutes: readonly Cap
   const frame = frames.getStore();
   if (frame === undefined) return call();
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
-  return frames.run({ ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
+  const start = send === 'unawaited' ? { messagesBefore: frame.scope.quiet?.transaction?.messageCount ?? 0 } : {};
+  return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
 }
 
 Object.assign(runtime, { capture, captureCall });

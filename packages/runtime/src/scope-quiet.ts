@@ -32,6 +32,7 @@ export interface Quiet {
   readonly isUncommitted: boolean;
   /** Whether a write waits for the commit, and no message has been published. */
   readonly hasWriteWithoutMessage: boolean;
+  readonly messageCount: number;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
   isInTransaction(frame: Frame): boolean;
   add(message: QuietMessage): void;

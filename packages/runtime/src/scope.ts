@@ -148,6 +148,8 @@ export interface Frame {
   readonly parent: Frame | null;
   /** The queries of a level take turns on the one connection. */
   readonly queue: Queue;
+  /** For work that nothing awaits in a quiet scope: how many messages there were when it began. */
+  readonly messagesBefore?: number;
 }
 
 export interface Queue {

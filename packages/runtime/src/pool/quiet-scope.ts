@@ -33,7 +33,6 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** The pool of the last write, or else of the last read. */
   private pool: Pool | null = null;
   private hasWritten = false;
-  private hasMessage = false;
   /** Those that use the shared connection. */
   private readonly leases = new Set<object>();
   /** A transaction has begun beside other work, so nothing tells whose a message is. */
@@ -72,14 +71,18 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun || this.waiting.length > 0;
   }
 
+  get messageCount(): number {
+    return this.sends.count;
+  }
+
   get hasWriteWithoutMessage(): boolean {
-    return this.hasBegun && !this.hasMessage;
+    return this.hasBegun && this.messageCount === 0;
   }
 
   /** False where the option `holds` lets the caller's statements run as they would without a scope. */
   private get holdsWrites(): boolean {
     const holds = openFrame()?.options.holds;
-    return holds === undefined || (holds === 'until-send' && !this.hasMessage);
+    return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
   }
 
   isBegunOn(pool: Pool): boolean {
@@ -204,7 +207,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   add(message: QuietMessage): void {
-    this.hasMessage = true;
+    this.sends.number(message);
     this.usesDatabase = true;
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {

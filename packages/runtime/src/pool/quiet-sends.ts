@@ -16,6 +16,8 @@ interface Failure {
   readonly error: unknown;
   /** The messages behind it are withdrawn, whatever their scope says. */
   readonly withdraws: boolean;
+  /** How many messages were published before the one that failed. */
+  readonly position: number;
 }
 
 /** Makes the sends of a quiet scope, in order. */
@@ -26,6 +28,15 @@ export class QuietSends {
   hasNoted = false;
   /** The error of a send whose caller got a stand-in, until the code has it. */
   private failure: Failure | null = null;
+  /** How many messages the code has published. */
+  count = 0;
+  private readonly positions = new WeakMap<QuietMessage, number>();
+
+  /** Notes that the code has published a message. */
+  number(message: QuietMessage): void {
+    this.positions.set(message, this.count);
+    this.count += 1;
+  }
 
   /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
   add(messages: readonly QuietMessage[], stored: Stored | null): void {
@@ -55,14 +66,22 @@ export class QuietSends {
     const dropped: readonly Deferred[] =
       stored === null || tracing.folder === '' ? [] : await traceCommit(messages, stored.note);
     if (stored !== null) joins.afterStore?.();
-    for (const [at, message] of Array.from(messages.entries())) {
-      if (this.failure !== null) return this.skip(messages.slice(at), stored, this.failure);
+    let failure: Failure | null = null;
+    const skipped: QuietMessage[] = [];
+    for (const message of messages) {
       const { rows, frame, isAlwaysSent = false } = message;
+      failure ??= this.failure;
+      // Work that began before the failed send goes on without it.
+      if (failure !== null && (frame.messagesBefore ?? Infinity) > failure.position) {
+        skipped.push(message);
+        continue;
+      }
       const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
       if (isRelayed || dropped.includes(message)) message.caller?.resolve();
       else if (message.caller === undefined) await this.send(message, stored);
       else void message.run(this.onSentOf(message, stored), () => withdraw([message], stored));
     }
+    if (failure !== null) await this.skip(skipped, stored, failure);
   }
 
   private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
@@ -72,7 +91,7 @@ export class QuietSends {
       if (mode !== 'awaited')
         return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
       await withdraw([message], stored);
-      this.failure = { error, withdraws: isCall };
+      this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
     });
     if (mode !== 'unawaited') await running;
   }
