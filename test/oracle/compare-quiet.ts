@@ -42,12 +42,21 @@ function inPlace({ observed }: Outcome, runs: Runs): readonly Observation[] {
   return observed.filter(({ kind, step }) => kind === 'call' || !isInTransaction(runs, step));
 }
 
+/** A wrapper that is captured at its entry has no other place for the id. */
+function hasOnlyBody(runs: Runs, step: string): boolean {
+  const each = statementOf(runs, step);
+  return each?.kind === 'publish' && each.shape === 'buffering';
+}
+
 /** The calls and sends: in their order, and those that nothing waits for in any. */
 function effectsOf(outcome: Outcome, runs: Runs): unknown {
   const list = (loose: boolean): string[] =>
     inPlace(outcome, runs)
       .filter(({ step }) => isLoose(runs, step) === loose)
-      .map(({ kind, step, content }) => `${kind} ${step} ${content}`);
+      .map(
+        ({ kind, step, content }) =>
+          `${kind} ${step} ${hasOnlyBody(runs, step) ? content.replace(/,"eventId":".*?"/, '') : content}`,
+      );
   return [list(false), list(true).sort()];
 }
 
@@ -79,9 +88,11 @@ function breaksProtection(runs: Runs): boolean {
   const handler = idsOf(all(all(program.body).find(({ kind }) => kind === 'callee')?.body ?? program.body));
   return sends.some(({ step, begun }, at) => {
     const announced = sends.slice(0, at).findLast((earlier) => earlier.begun.length < begun.length)?.begun ?? [];
+    // In a loop, a write that follows the publish belongs to the round before.
+    const leading = handler.slice(0, handler.indexOf(idOf(step)));
     const own = begun
       .slice(announced.length)
-      .filter((id) => id in commits && handler.includes(idOf(id)) && !isLoose(runs, id));
+      .filter((id) => id in commits && leading.includes(idOf(id)) && !isLoose(runs, id));
     const isApart = (id: string): boolean => commits[id] !== commits[step];
     return protection === 'all-writes' ? own.some(isApart) : own.length > 0 && own.every(isApart);
   });

@@ -107,7 +107,7 @@ export function renderDefault(shape: DefaultShape, names: Names, syntax: OrmSynt
       return { text: `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });` };
     case 'unawaited-publish':
       return {
-        top: `async function readAndAnnounce(message) {\nawait ${syntax.count((root) => root)};\nif (message.tags.length === 0) return;\nawait ${send};\n}`,
+        top: `async function readAndAnnounce(message) {\nconst end = markBusy();\ntry {\nawait ${syntax.count((root) => root)};\nif (message.tags.length === 0) return;\nawait ${send};\n} finally {\nend();\n}\n}`,
         // The second call fails, which the legacy handler survives.
         text: [message, '{}']
           .map((each) => `readAndAnnounce(${each}).catch((error) => console.error(error));`)

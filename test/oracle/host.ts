@@ -81,6 +81,15 @@ class Histogram {
   startTimer = () => (): number => 0;
 }
 
+/** Another request overwrites each field as soon as this one waits. */
+const shareWithOthers = (object: Row): Row =>
+  new Proxy(object, {
+    set(target, key, value) {
+      queueMicrotask(() => Reflect.set(target, key, 'other'));
+      return Reflect.set(target, key, value);
+    },
+  });
+
 const input = { isUrgent: true, isGift: false, lines: ['a', 'b'] };
 const stallMs = 10_000;
 
@@ -109,6 +118,15 @@ export async function createHost(
 
   const sendMail = ({ to, text }: Readonly<Record<'to' | 'text', string>>): unknown =>
     recorder.fetch(to, { body: text });
+  /** Work that nothing awaits calls this, and its result when it ends. Its scope may still be storing and sending then. */
+  const markBusy = (): (() => void) => {
+    const scopes = [...shared.values()].map(({ exports }) => exports['frames']?.getStore()?.scope);
+    let end = (): void => undefined;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    const settle = (transaction) => transaction?.inTurn(async () => undefined).then(() => transaction.settle());
+    void recorder.track(ended.then(() => Promise.all(scopes.map((scope) => settle(scope?.quiet?.transaction)))));
+    return () => void setImmediate(end);
+  };
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
     if (name === 'ioredis') return { Redis: redis.Redis };
@@ -121,7 +139,7 @@ export async function createHost(
   /** Modules outside the handler's folder are loaded once, so that all handlers share the pool. */
   const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
     if (name === 'src/broker') return queue.clients;
-    if (name === 'src/row-id') return { rowId: queue.rowId, begin: recorder.begin };
+    if (name === 'src/row-id') return { rowId: queue.rowId, begin: recorder.begin, markBusy, shareWithOthers };
     const file = [`${name}.ts`, `${name}.js`, `${name}/index.ts`, `${name}/index.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
     const text = files[file] ?? '';
@@ -274,6 +292,10 @@ type Routes = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
 const isCall = (row: Row): boolean => 'bodyAt' in parse(parse(row['delivery'] ?? {})['options'] ?? {});
 
+function idOf({ id }: Row): string {
+  return Buffer.isBuffer(id) ? id.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') : String(id);
+}
+
 /** Returns the message that a row stands for, by its `delivery` or else by its route. */
 function toMessage(row: Row, routes: () => Routes): Message {
   const delivery = row['delivery'] == null ? null : parse(row['delivery']);
@@ -282,7 +304,7 @@ function toMessage(row: Row, routes: () => Routes): Message {
     delivery === null
       ? [route?.['exchange'], route?.['routingKey']]
       : [delivery['destination'], delivery['name'] ?? delivery['key']];
-  const { eventId = row['id'], occurredAt: _, ...body } = parse(row['payload']);
+  const { eventId = idOf(row), occurredAt: _, ...body } = parse(row['payload']);
   return { id: String(eventId), address: address.join(' '), body };
 }
 

@@ -79,7 +79,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     toFile('src/broker', broker(isJavaScript), isJavaScript),
     toFile(
       'src/row-id',
-      'export const rowId = (step) => step + Math.random();\nexport const begin = (id) => id;\n',
+      'export const rowId = (step) => step + Math.random();\nexport const begin = (id) => id;\nexport const shareWithOthers = (object) => object;\nexport const markBusy = () => () => undefined;\n',
       isJavaScript,
     ),
     toFile('src/main', "import { db } from './db';\n", isJavaScript),

@@ -105,8 +105,8 @@ export function render(program: Program, style: Style): Files {
       case 'payment':
         return `const ${each.id} = await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });\nseen.push(Number(${each.id}.ok));`;
       case 'shared-notices':
-        tops.add('const mailer = createTransport({});\n\n');
-        return `const ${each.id} = { to: '', text: ${place.written ?? "'seed'"} };\nfor (const guest of input.lines) {\n${each.id}.to = ${id} + '-' + guest;\nawait mailer.sendMail(${each.id});\n}`;
+        tops.add('const mailer = createTransport({});\n\n').add('const letter = shareWithOthers({});\n\n');
+        return `letter.text = ${place.written ?? "'seed'"};\nfor (const guest of input.lines) {\nletter.to = ${id} + '-' + guest;\nawait mailer.sendMail(letter);\n}\nletter.to = ${id};\nawait mailer.sendMail(letter);`;
       case 'shared-messages':
         return `const ${each.id} = ${message};\nfor (const guest of input.lines) {\n${each.id}.step = ${id} + '-' + guest;\nawait events.forwarding(${each.id});\n}`;
       case 'guard':
@@ -291,7 +291,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
   '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],
-  '../row-id': ['begin', 'rowId'],
+  '../row-id': ['begin', 'markBusy', 'rowId', 'shareWithOthers'],
   '../db': ['db', 'Item'],
   '../size': ['sizeOf'],
   './events': ['events'],
