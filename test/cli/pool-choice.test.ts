@@ -169,9 +169,10 @@ describe('in a monorepo', () => {
     'libs/stock/package.json': manifest('stock', 'pg', 'kafkajs'),
     'libs/stock/src/index.ts': handler("import type { Pool } from 'pg';", '', 'reserve', 'id: string, east: Pool'),
   };
-  const rewrite = async ({ run }, service: string, name: string) => {
+  const shopGap = 'gap:apps/shop/src/index.ts:shop';
+  const rewrite = async ({ run }, service: string, name: string, ...flags: string[]) => {
     await run('migration', 'outbox', '--service', service, '--tool', 'sql', '--write');
-    return run('rewrite', name, '--to', 'dual-publish', '--write');
+    return run('rewrite', name, '--to', 'dual-publish', '--write', ...flags);
   };
 
   it('a library with a handler shares the pool of the one application that runs it', async () => {
@@ -181,7 +182,12 @@ describe('in a monorepo', () => {
       reasons: [],
       patch: expect.stringContaining('/join-shared'),
     });
-    expect(await rewrite(project, 'shop', 'shop')).toMatchObject({ reasons: [], outcome: 'written' });
+    // The library's own send stands between its write and the application's publish.
+    expect(await rewrite(project, 'shop', 'shop')).toMatchObject({ questions: [{ id: shopGap }] });
+    expect(await rewrite(project, 'shop', 'shop', '--answer', 'gap=close')).toMatchObject({
+      reasons: [],
+      outcome: 'written',
+    });
   });
 
   it('the one application needs no --service beside its library', async () => {
@@ -196,8 +202,13 @@ describe('in a monorepo', () => {
     const id = 'database:stock:applications';
     expect(await rewrite(project, 'stock', 'reserve')).toMatchObject({ questions: [{ id }] });
     await project.run('rewrite', 'reserve', '--to', 'dual-publish', '--answer', `${id}=yes`, '--write');
-    expect((await rewrite(project, 'shop', 'shop')).reasons).toContainEqual(
+    expect((await rewrite(project, 'shop', 'shop', '--answer', 'gap=close')).reasons).toContainEqual(
       expect.objectContaining({ code: 'shared-library' }),
+    );
+    expect(await rewrite(project, 'shop', 'shop')).toMatchObject({ questions: [{ id: shopGap }] });
+    // A quiet scope begins after the library's.
+    expect((await rewrite(project, 'shop', 'shop', '--answer', 'gap=as-is')).patch).toMatch(
+      /^ +await reserve\(id, east\);\n-.*\n\+ +await withOutbox/m,
     );
   });
 });

@@ -137,7 +137,7 @@ it('reports the handler first, and notes that fit a JavaScript project', async (
   await runOk(root, ['migration', 'outbox', '--write']);
   const { files, notes } = await outcomeOf(root, rewrite);
   expect(files.slice(0, 2).map((file) => file.path)).toEqual(['src/orders.js', 'src/events.js']);
-  expect(notes.join('\n')).toMatch(/now commit together[^]*JavaScript, so there was no type check/);
+  expect(notes.join('\n')).toMatch(/Protection: all-writes[^]*JavaScript, so there was no type check/);
   expect(notes.join('\n')).not.toContain('not installed');
 });
 
