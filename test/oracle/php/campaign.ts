@@ -98,7 +98,9 @@ async function check(host: Host, batch: Batch): Promise<Report> {
         oldWithFailedSend: baseline[find(expected.fault?.replace(/^outbox/, 'send') ?? null)]?.old,
         isQuiet: rewrite.form !== 'closed' && !rewrite.codemods.includes('symfony-explicit'),
         protection: WEAKEST_FIRST.find((each) => rewrite.protections.includes(each)) ?? 'all-writes',
-        withdraws: files[stage][`${folderOf(program)}/Handler.php`]?.includes('withdraw: true') === true,
+        withdraws: ['Handler', 'Controller'].some((name) =>
+          files[stage][`${folderOf(program)}/${name}.php`]?.includes('withdraw: true'),
+        ),
       };
       const rule = failures.has(program) ? undefined : findBrokenRule(runs);
       if (rule === undefined) return;
