@@ -254,10 +254,12 @@ for (const example of examples.flatMap((each) => (each.name === 'library' ? [eac
 
       await walk.toDualPublish();
       const unacknowledging = await walk.startWorker(app.killedAt('after', commit));
+      // Unlike `xmin`, this is the same under each savepoint.
+      for (const table of ['audits', 'outbox'])
+        await query(database.url, `ALTER TABLE ${table} ADD transaction_id bigint DEFAULT txid_current()`);
       await walk.postAndCrash('dual-publish', unacknowledging);
-      // Nothing has updated the row of the killed request, so it still names the transaction that wrote it.
-      const together = 'SELECT 1 FROM audits JOIN outbox ON audits.xmin = outbox.xmin WHERE audits.id = 2';
-      expect(await walk.column(together)).toEqual([1]);
+      expect(await walk.column('SELECT audits.id FROM audits JOIN outbox USING (transaction_id)')).toEqual([1, 2]);
+      await query(database.url, 'ALTER TABLE outbox DROP transaction_id');
       await expectKilled(unacknowledging);
       const forgetful = walk.startRelay(app.killedAt('before', markAsSent));
       await expectKilled(forgetful);

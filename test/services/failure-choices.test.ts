@@ -8,7 +8,7 @@ import { createDatabase } from '../drivers/server.js';
 import { temporaryProject } from '../project.js';
 import { service } from './service.js';
 
-// Handlers that fail, pay or emit between their writes do after the rewrite what they did before, and store what they send.
+// Handlers that fail, pay or emit between their writes do what they did before in a scope that is one transaction, and store what they send.
 
 const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
 
@@ -142,6 +142,6 @@ test.skipIf(!postgres.available || !redis.available)('rewritten handlers keep wh
     stock: ['unawaited:src/handlers.js:stock:events.emit=wait'],
   };
   for (const [name, given] of Object.entries(answers))
-    expect(await rewrite(name, ...given), name).toMatchObject({ outcome: 'written' });
+    expect(await rewrite(name, 'gap=close', ...given), name).toMatchObject({ outcome: 'written' });
   expect(await outcome()).toEqual({ ...before, stored: before.sent });
 });

@@ -97,15 +97,15 @@ describe.skipIf(!mongodb.available)('a service that reaches MongoDB through Type
     await client.close();
   });
 
-  it('commits a write with its event or not at all, and the relay sends the event', async () => {
+  it('keeps a write whose event cannot be stored, and the relay sends the stored one', async () => {
     const { questions } = await run('rewrite place --to dual-publish', 1);
     const answers = questions.map(({ id, choices }) => `--answer ${id}=${choices[0].value}`);
     await run(`rewrite place --to dual-publish --write ${answers.join(' ')}`);
     expect(inService('await place(1)')).toBe('');
     await client.db().command({ collMod: 'outbox', validator: { status: 'never' } });
-    expect(inService('await place(2)')).toContain('failed validation');
+    expect(inService('await place(2)')).toBe('');
     await client.db().command({ collMod: 'outbox', validator: {} });
-    expect([await orders(), sent()]).toMatchObject([[{ number: 1 }], '1/1 ']);
+    expect([await orders(), sent()]).toMatchObject([[{ number: 1 }, { number: 2 }], '1/1 2/1 ']);
 
     await run('relay --write');
     const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], {
@@ -114,7 +114,7 @@ describe.skipIf(!mongodb.available)('a service that reaches MongoDB through Type
       stdio: 'ignore',
     });
     try {
-      await vi.waitFor(() => expect(sent()).toBe('1/1 1/1 '), { timeout: 60_000 });
+      await vi.waitFor(() => expect(sent()).toBe('1/1 2/1 1/1 '), { timeout: 60_000 });
     } finally {
       relay.kill();
       if (relay.exitCode === null) await once(relay, 'exit');
@@ -131,11 +131,17 @@ describe.skipIf(!mongodb.available)('a service that reaches MongoDB through Type
       data: { number: 1, eventId: randomUUID() },
     });
     expect(inService(`await Promise.all([1, 2, 3].map(() => worker.run(${job})))`)).toBe('');
-    expect(await orders()).toMatchObject([{ number: 1, bills: 1 }]);
+    expect(await orders()).toMatchObject([
+      { number: 1, bills: 1 },
+      { number: 2, bills: 0 },
+    ]);
   });
 
-  it("refuses a write in TypeORM's own transaction, which is none", async () => {
-    expect((await run('rewrite cancel --to dual-publish', 1)).reasons).toContainEqual(
+  it("cannot close the gap after TypeORM's own transaction, which is none", async () => {
+    expect((await run('rewrite cancel --to dual-publish', 1)).questions).toMatchObject([
+      { id: 'gap:src/orders.js:cancel' },
+    ]);
+    expect((await run('rewrite cancel --to dual-publish --answer gap=close', 1)).reasons).toContainEqual(
       expect.objectContaining({ code: 'database-unsupported' }),
     );
   });

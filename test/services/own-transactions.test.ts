@@ -178,6 +178,7 @@ async function bypassed(id) {
 }
 `;
 
+// A handler with questions is rewritten with the answer `close`, and the others by default.
 const unasked = { callback: [], wrapped: [], started: [] };
 const projects = [
   {
@@ -231,7 +232,8 @@ test.skipIf(!postgres.available || !mongodb.available || !redis.available).each(
 
     await run('migration', 'outbox', '--write', ...(isSql ? ['--tool', 'sql'] : []));
     for (const [name, kinds] of Object.entries(questions)) {
-      const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);
+      const close = kinds.length === 0 ? [] : ['--answer', `gap:src/handlers.js:${name}=close`];
+      const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...close, ...more);
       const first = await rewrite();
       const asked = first.questions ?? [];
       expect

@@ -5,11 +5,12 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
+import { runOk } from '../release/command-line.js';
 import { query } from '../release/fixture.js';
+import { repetitions } from '../repetitions.js';
 import { freshDatabase, service } from './service.js';
 
-const [database, redis] = [await freshDatabase(), await service('redis')];
+const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
 
 /** As in version 2 of the SDK, a request is sent by `promise()`, and emits `success` first. */
 const awsSdk = `const { EventEmitter } = require('node:events');
@@ -89,35 +90,49 @@ const main = `(async () => {
   await db.destroy();
 })();`;
 
-describe.skipIf(!database.available || !redis.available)('rewritten publishes whose result is used', () => {
-  it("keep a job's id, settle an observer's promise, and throw only the errors that they threw", async () => {
-    const dependencies = { '@nestjs/microservices': '^11', 'aws-sdk': '^2', bullmq: '^5', knex: '^3', pg: '^8' };
-    const root = temporaryProject({
-      'package.json': JSON.stringify({ name: 'library', dependencies }),
-      'src/bus.js':
-        "const { ClientProxyFactory } = require('@nestjs/microservices');\nconst bus = ClientProxyFactory.create({});\nmodule.exports = { bus };\n",
-      'src/loans.js': loans,
-      'src/node_modules/aws-sdk/index.js': awsSdk,
-      'src/node_modules/@nestjs/microservices/index.js': nestClient,
-    });
-    await runOk(root, ['init']);
-    await runOk(root, ['migration', 'outbox', '--write']);
-    const { findings } = JSON.parse((await run(root, ['scan'])).stdout);
-    const order = findings.find(({ handler }) => handler.name === 'remind').rewrite.questions[0].id;
-    await runOk(root, ['rewrite', 'remind', '--to', 'dual-publish', '--answer', `${order}=commit-first`, '--write']);
-    for (const name of ['lend', 'renew']) await runOk(root, ['rewrite', name, '--to', 'dual-publish', '--write']);
+// One transaction sends all of its messages, also those behind one that fails.
+const scopes = await Promise.all(
+  [
+    { scope: 'a quiet scope', answers: [], queues: ['a'] },
+    ...repetitions({
+      scope: 'one transaction',
+      answers: ['gap=close', 'order:src/loans.js:remind=commit-first'],
+      queues: ['a', 'b'],
+    }),
+  ].map(async (each) => ({ ...each, database: await freshDatabase() })),
+);
 
-    symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(root, 'node_modules'));
-    const options = { cwd: root, env: { DATABASE_URL: database.url, REDIS_URL: redis.url }, timeout: 60_000 };
-    const { stdout } = await promisify(execFile)(process.execPath, ['-e', main], options);
-    expect(JSON.parse(stdout)).toEqual({
-      isSaved: true,
-      queued: 1,
-      errors: [null, 'queue is down', null, 'bus is down'],
-      sent: ['a', 'b', 'c'],
+describe.skipIf(!postgres.available || !redis.available).each(scopes)(
+  'in $scope, publishes whose result is used',
+  ({ answers, queues, database }) => {
+    it("keep a job's id, settle an observer's promise, and throw only the errors that they threw", async () => {
+      const dependencies = { '@nestjs/microservices': '^11', 'aws-sdk': '^2', bullmq: '^5', knex: '^3', pg: '^8' };
+      const root = temporaryProject({
+        'package.json': JSON.stringify({ name: 'library', dependencies }),
+        'src/bus.js':
+          "const { ClientProxyFactory } = require('@nestjs/microservices');\nconst bus = ClientProxyFactory.create({});\nmodule.exports = { bus };\n",
+        'src/loans.js': loans,
+        'src/node_modules/aws-sdk/index.js': awsSdk,
+        'src/node_modules/@nestjs/microservices/index.js': nestClient,
+      });
+      await runOk(root, ['init']);
+      await runOk(root, ['migration', 'outbox', '--write']);
+      const flags = answers.flatMap((answer) => ['--answer', answer]);
+      await runOk(root, ['rewrite', 'remind', '--to', 'dual-publish', ...flags, '--write']);
+      for (const name of ['lend', 'renew']) await runOk(root, ['rewrite', name, '--to', 'dual-publish', '--write']);
+
+      symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(root, 'node_modules'));
+      const options = { cwd: root, env: { DATABASE_URL: database.url, REDIS_URL: redis.url }, timeout: 60_000 };
+      const { stdout } = await promisify(execFile)(process.execPath, ['-e', main], options);
+      expect(JSON.parse(stdout)).toEqual({
+        isSaved: true,
+        queued: 1,
+        errors: [null, 'queue is down', null, 'bus is down'],
+        sent: [...queues, 'c'],
+      });
+      const rows =
+        "SELECT delivery->>'destination' AS name FROM outbox WHERE last_error LIKE '%: sent' AND delivery->>'destination' IN ('a', 'b', 'down') ORDER BY 1";
+      expect(await query(database.url, rows)).toEqual(queues.map((name) => ({ name })));
     });
-    const rows =
-      "SELECT delivery->>'destination' AS name FROM outbox WHERE last_error LIKE '%: sent' AND delivery->>'destination' IN ('a', 'b', 'down') ORDER BY 1";
-    expect(await query(database.url, rows)).toEqual([{ name: 'a' }, { name: 'b' }]);
-  });
-});
+  },
+);

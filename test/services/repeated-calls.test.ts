@@ -44,8 +44,7 @@ const main = `(async () => {
   await db.raw('CREATE TABLE loans (id int)');
   await db.migrate.latest({ directory: 'migrations' });
   await buffered(1, 0);
-  await buffered(2, 'rolled back').catch(() => {});
-  await buffered(3, 0);
+  await buffered(2, 'no number').catch(() => {});
   await both(4);
   await db.destroy();
   process.exit();
@@ -102,7 +101,7 @@ it.skipIf(!database.available || !redis.available)(
     const legacy = await arrived();
     expect(legacy.map((each) => each.replace(/ [\da-f-]{36}$/, ''))).toEqual([
       '1',
-      '3',
+      '2',
       'far lent 4',
       'near due 4',
       'near lent 4',

@@ -3,9 +3,11 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
+import { closeGaps } from '../codemods/publish-kit.js';
 import { repository } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 // Each handler runs twelve times at once on a pool of three: as it was, rewritten, and rewritten with an outbox that rejects its row.
@@ -258,11 +260,13 @@ async function aside(id) {
 const close = () => db.destroy();
 `;
 
+// `questions` are those after the answer `close`, and `quietQuestions` those of the default rewrite.
 const projects = [
   {
     orm: 'knex',
     source: withLists,
     jobs: 9,
+    quietQuestions: { bound: ['package'] },
     questions: {
       rounds: [],
       bound: ['package'],
@@ -278,6 +282,7 @@ const projects = [
     orm: 'knex',
     source: onKnex,
     jobs: 11,
+    quietQuestions: { background: ['gap'], heard: ['gap'] },
     questions: {
       wrapped: [],
       built: [],
@@ -296,14 +301,20 @@ const projects = [
     orm: 'pg',
     source: onPg,
     jobs: 4,
+    quietQuestions: { locked: ['gap'] },
     questions: { promised: [], calledBack: [], thenCalledBack: [], locked: ['table-lock'] },
   },
-  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: [] } },
+  { orm: 'sequelize', source: onSequelize, jobs: 2, quietQuestions: { create: ['gap'] }, questions: { create: [] } },
 ];
 
-test.skipIf(!postgres.available || !redis.available).each(projects)(
-  'on $orm, work that is passed on or not awaited commits with the event, or follows the commit',
-  async ({ orm, source, jobs, questions }) => {
+const cases = ['a quiet scope', ...repetitions('one transaction')].flatMap((scope) =>
+  projects.map((each) => ({ ...each, scope })),
+);
+
+test.skipIf(!postgres.available || !redis.available).each(cases)(
+  'on $orm, in $scope, work that is passed on or not awaited is done, and its event is stored',
+  async ({ orm, source, jobs, questions, quietQuestions, scope }) => {
+    const isQuiet = scope === 'a quiet scope';
     const names = Object.keys(questions);
     const dependencies = { [orm]: '*', pg: '8', bullmq: '5' };
     const cwd = temporaryProject({
@@ -330,6 +341,7 @@ test.skipIf(!postgres.available || !redis.available).each(projects)(
       expect(before.failed).toBe(0);
       await run('init');
       await run('migration', 'outbox', '--tool', 'sql', '--write');
+      if (!isQuiet) closeGaps(cwd);
       for (const name of names) {
         const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);
         const first = await rewrite();
@@ -339,17 +351,15 @@ test.skipIf(!postgres.available || !redis.available).each(projects)(
             asked.map(({ id }) => id.split(':')[0]),
             name,
           )
-          .toEqual(questions[name]);
+          .toEqual(isQuiet ? (quietQuestions[name] ?? []) : questions[name]);
         const answers = asked.flatMap(({ id, choices }) => ['--answer', `${id}=${choices[0].value}`]);
         expect.soft((asked.length === 0 ? first : await rewrite(...answers)).reasons, name).toEqual([]);
       }
       expect(await outcome(jobs * 12)).toEqual({ ...before, stored: before.sent.filter((id) => !id.includes('-')) });
-      expect(await database.withoutOutbox(() => outcome(0))).toEqual({
-        failed: names.length * 12,
-        sent: [],
-        items: before.items.filter((id) => id === 'seed' || id.endsWith('-job')),
-        stored: [],
-      });
+      const kept = before.items.filter((id) => id === 'seed' || id.endsWith('-job'));
+      expect(await database.withoutOutbox(() => outcome(isQuiet ? jobs * 12 : 0))).toEqual(
+        isQuiet ? before : { failed: names.length * 12, sent: [], items: kept, stored: [] },
+      );
     } finally {
       await database.drop();
     }
