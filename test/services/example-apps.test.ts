@@ -189,7 +189,9 @@ sender.${sendMethod} = function (...args) {
   }
 
   async runUnitTest(): Promise<void> {
-    expect(await this.app.node('--input-type=module', '--eval', this.example.unitTest)).toBe('mocked\n');
+    // Outside a test runner, a scope without a query stores its message through the joined pool.
+    const script = `globalThis.describe = globalThis.it = () => {};\n${this.example.unitTest}`;
+    expect(await this.app.node('--input-type=module', '--eval', script)).toBe('mocked\n');
   }
 
   /** Adds a query to the repository, which no command has edited. */
