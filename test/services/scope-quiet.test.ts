@@ -34,6 +34,49 @@ for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoos
 
 const quiet = { quiet: true, idleMs: Infinity };
 
+describe.skipIf(!postgres.available)('a quiet scope on PostgreSQL', () => {
+  const kit = useJoinedPool({ orm: 'pg', engine: 'postgresql', url: postgres.url }, async ({ runtime, database }) => {
+    for (const table of ['items', 'outbox'])
+      await database.query(`ALTER TABLE ${table} ADD transaction_id bigint DEFAULT txid_current()`);
+    const db = runtime.join(new (runtime.load('pg').Pool)({ connectionString: database.url, max: 1 }));
+    return { db, close: () => db.end() };
+  });
+  const insert = (id) => kit.db.query('INSERT INTO items (id) VALUES ($1)', [id]);
+  const committed = async () => (await kit.state()).items;
+  const together = 'SELECT items.id FROM items JOIN outbox USING (transaction_id)';
+
+  it("holds a write before the message with 'until-send', and none after it", async () => {
+    const work = async () => {
+      await insert('a');
+      expect(await committed()).toEqual([]);
+      kit.publish('a');
+      await insert('b');
+      expect(await committed()).toEqual(['a', 'b']);
+    };
+    await kit.scope(work, { ...quiet, holds: 'until-send' });
+    expect([await kit.database.query(together), kit.earlyCommits()]).toEqual([[{ id: 'a' }], 0]);
+  });
+
+  it("holds no write with 'none', and stores the message without counting an early commit", async () => {
+    const work = async () => {
+      await insert('a');
+      expect(await committed()).toEqual(['a']);
+      kit.publish('a');
+    };
+    await kit.scope(work, { ...quiet, holds: 'none' });
+    await kit.expectOnly('a');
+    expect(kit.earlyCommits()).toBe(0);
+  });
+
+  it('stores a message with the write if a listener publishes it in the next turn of the event loop', async () => {
+    await kit.scope(async () => {
+      await insert('a');
+      setImmediate(() => kit.publish('a'));
+    }, quiet);
+    expect([await kit.database.query(together), kit.earlyCommits()]).toEqual([[{ id: 'a' }], 0]);
+  });
+});
+
 describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
   const kit = useJoinedPool(
     { orm: 'mongodb', engine: 'mongodb', url: mongo.url, tool: 'mongodb-6' },
