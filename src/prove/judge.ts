@@ -1,4 +1,6 @@
+import type { Protection } from '../core/outcome.js';
 import type { Observed, ProofVerdict } from '../core/proof.js';
+import { CRASH_LEAVES } from '../core/protection.js';
 import { count } from '../report/figures.js';
 import { compareCalls, type Difference } from './compare.js';
 import type { TraceRecord, TracedMessage } from './record.js';
@@ -27,7 +29,11 @@ export interface Surroundings {
   readonly cite: (site: string) => string;
   /** Message types that the relay has no route for. */
   readonly unrouted: readonly string[];
+  /** What the handler's scope states, if that is a quiet one. */
+  readonly protection?: Protection | undefined;
 }
+
+const nothingStored = 'no outbox row could be stored: has the migration run on this database?';
 
 const rowFaults: Readonly<Record<string, string>> = {
   missing: 'has no row after the commit',
@@ -44,7 +50,7 @@ export function judge(calls: Calls, surroundings: Surroundings): Judgement {
   if (off.length + on.length === 0) return { ...notProved(''), summary: 'not reached by this command' };
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
     return notProved('the command sets OUTBOX_SCOPES itself', 'command-unreliable');
-  return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls);
+  return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings);
 }
 
 function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): Judgement | null {
@@ -60,16 +66,16 @@ function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): J
       ({ what, counts }) => counts[0] > 0 || what.startsWith('it threw') || !noise.some((each) => each.counts[0] === 0),
     )
     .map((each) => describe(each, 'without the scope', 'with it'));
-  if (on.some(hasFailedToStore) && !messagesOf(on).some(({ isStored }) => isStored))
-    details.unshift('no outbox row could be stored: has the migration run on this database?');
+  if (on.some(hasFailedToStore) && !messagesOf(on).some(({ isStored }) => isStored)) details.unshift(nothingStored);
   if (summary !== undefined)
     return { verdict: 'differs', rule: 'behaviour-differs', summary: `DIFFERS: ${summary}`, details };
   const [example = ''] = noise.map((each) => describe(each, 'in one run without scopes', 'in another'));
   return notProved(`the command differs from itself: ${example}`, 'command-unreliable');
 }
 
-function findLoss({ on, crash }: Calls, { unrouted }: Surroundings): Judgement | null {
-  const unstored = on.filter(hasWritten).flatMap(({ messages, earlyCommits: [early] }) =>
+function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings): Judgement | null {
+  const writing = on.filter((call) => protection === 'gap' || hasWritten(call));
+  const unstored = writing.flatMap(({ messages, earlyCommits: [early] }) =>
     messages
       .filter(({ isSent, isStored, isMocked }) => isSent && !isStored && !isMocked)
       .map(({ type, isLate }) => {
@@ -82,19 +88,33 @@ function findLoss({ on, crash }: Calls, { unrouted }: Surroundings): Judgement |
     const fault = rowFaults[row] ?? (unrouted.includes(type) ? "is not among the relay's routes" : null);
     return fault === null ? [] : [`'${type}' to '${destination}' ${fault}`];
   });
-  const [first, ...details] = new Set([...unstored, ...undeliverable]);
+  const apart = protection === undefined || protection === 'gap' ? [] : writing.flatMap(findStoredApart);
+  const [first, ...details] = new Set([...unstored, ...undeliverable, ...apart]);
   if (first === undefined) return null;
-  const losses = describeLosses(checked.length + unstored.length, unstored.length + undeliverable.length);
+  // A quiet scope sends a message that it cannot store.
+  if (protection !== undefined && messagesOf(on).every(({ isStored, isLate }) => !isStored && isLate !== true))
+    details.push(nothingStored);
+  const lost = unstored.length + undeliverable.length + apart.length;
+  const losses = describeLosses(Math.max(lost, checked.length + unstored.length), lost);
   return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, details };
 }
 
-function judgeCrash({ on, crash }: Calls): Judgement {
+/** A quiet scope goes on after an early commit, so its message has a row, but not in the transaction of the last write. */
+function findStoredApart({ messages }: TraceRecord): readonly string[] {
+  return messages.flatMap(({ type, isStored, afterEarlyCommit: reason }) =>
+    isStored && reason !== undefined ? [`'${type}' was stored after an early commit (${reason}) of its write`] : [],
+  );
+}
+
+function judgeCrash({ on, crash }: Calls, { protection }: Surroundings): Judgement {
   const messages = messagesOf(on);
+  // With a gap, the write may be outside the scope.
+  const needsWrite = protection !== 'gap' || !messages.some(({ isStored }) => isStored);
   const rows = messagesOf(crash).flatMap(({ row }) => row ?? []);
-  if (on.every(({ statements }) => statements.length === 0))
+  if (needsWrite && on.every(({ statements }) => statements.length === 0))
     return notProved("it ran only against mocks, or on a pool that is not joined (pass the tests' own to joinPool)");
   if (messages.length === 0) return notProved('same statements, but no call published, or its publisher is a mock');
-  if (!on.some((call) => hasWritten(call) && call.messages.length > 0))
+  if (needsWrite && !on.some((call) => hasWritten(call) && call.messages.length > 0))
     return notProved('same statements, but no call both wrote and published');
   if (!messages.some(({ isStored }) => isStored))
     return messages.some(({ isMocked }) => isMocked)
@@ -105,7 +125,8 @@ function judgeCrash({ on, crash }: Calls): Judgement {
   if (rows.length === 0) return notProved('same statements, same messages, but the crash pass did not reach it');
   if (rows.includes('unreadable')) return notProved('same statements, same messages, but its rows could not be read');
   const mocked = messages.every(({ isMocked }) => isMocked) ? ' (to a mocked client)' : '';
-  const summary = `same statements, same messages${mocked}; ${describeLosses(rows.length, 0)}`;
+  const losses = protection === 'gap' ? `its stated gap remains: ${CRASH_LEAVES.gap}` : describeLosses(rows.length, 0);
+  const summary = `same statements, same messages${mocked}; ${losses}`;
   return { verdict: 'proved', rule: null, summary, details: [] };
 }
 
@@ -121,13 +142,13 @@ export function observe(on: readonly TraceRecord[]): Observed {
 }
 
 /** Returns what the scope changed by design, but its owner may not expect. */
-export function findSideEffects(on: readonly TraceRecord[], { cite }: Surroundings): readonly string[] {
+export function findSideEffects(on: readonly TraceRecord[], { cite, protection }: Surroundings): readonly string[] {
   const withheld = messagesOf(on).filter(isWithheld).length;
   const effects = on.flatMap(({ outsideCalls, earlyCommits }) => [
     ...(outsideCalls ?? [])
       .filter(({ isInTransaction }) => isInTransaction)
       .map(({ text, site = '' }) => `'${text}' left the process while the transaction was open${cite(site)}`),
-    ...earlyCommits.map((reason) => `the scope committed early (${reason})`),
+    ...(protection === 'gap' ? [] : earlyCommits).map((reason) => `the scope committed early (${reason})`),
   ]);
   if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the legacy code sends`);
   if (on.some((call) => call.outcome === 'returned' && call.messages.some(isWithheld)))

@@ -59,6 +59,8 @@ export interface TracedMessage {
   readonly isSent: boolean;
   /** Its row has committed. */
   readonly isStored: boolean;
+  /** The reason of an early commit between the last write and this message's row. */
+  readonly afterEarlyCommit?: string;
   /** Only in a crash pass: what was found when the committed row was read back. */
   readonly row?: 'deliverable' | 'missing' | 'refused' | 'changed' | 'unreadable';
 }

@@ -26,10 +26,17 @@ module.exports = { pool };
 const { pool } = require('./db');
 const queue = new Queue('depot', { prefix: process.env.PREFIX, connection: { url: process.env.REDIS_URL } });
 
-${['receive', 'ship', 'scrap'].map(handler).join('\n')}
-module.exports = { receive, ship, scrap, queue };
+${['receive', 'restock', 'ship', 'scrap'].map(handler).join('\n')}
+${handler('order').replace('[id]);', "[id]);\n  await fetch(globalThis.url, { method: 'POST' });")}
+module.exports = { receive, restock, ship, scrap, order, queue };
 `,
 };
+
+const answering = (name, value) => `${name} --answer gap:src/depot.js:${name}=${value}`;
+
+const serve = `const server = http.createServer((_, response) => response.end());
+  await events.once(server.listen(0, '127.0.0.1'), 'listening');
+  globalThis.url = 'http://127.0.0.1:' + server.address().port + '/' + id();`;
 
 describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () => {
   const cwd = temporaryProject(files);
@@ -38,8 +45,10 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     database = await createDatabase('postgresql', postgres.url);
     await outboxify(['init'], { cwd });
     await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
-    for (const name of ['receive', 'ship', 'scrap'])
-      expect((await outboxify(['rewrite', name, '--to', 'dual-publish', '--write'], { cwd })).code).toBe(0);
+    for (const line of [answering('restock', 'close'), answering('order', 'as-is'), 'receive', 'ship', 'scrap'])
+      expect((await outboxify(['rewrite', ...line.split(' '), '--to=dual-publish', '--write'], { cwd })).code).toBe(0);
+    // Only 'restock' has a scope that rolls back.
+    expect(readFileSync(path.join(cwd, 'src/depot.js'), 'utf8').match(/quiet: true/g)).toHaveLength(4);
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
   });
   beforeEach(() => {
@@ -56,8 +65,15 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     onTestFinished(() => writeFileSync(path.join(cwd, file), text));
   }
 
+  /** Adds code before the publish of one handler, for one test. */
+  function insert(name, code) {
+    const text = readFileSync(path.join(cwd, 'src/depot.js'), 'utf8');
+    const [start] = new RegExp(`function ${name}\\([^]*?\\[id\\]\\);`).exec(text);
+    edit('src/depot.js', start, `${start} ${code}`.replaceAll('$', '$$$$'));
+  }
+
   function prove(requests, ...args) {
-    const script = `const { receive, ship, queue } = require('./src/depot'), { pool } = require('./src/db'), id = () => crypto.randomUUID();
+    const script = `const { receive, restock, ship, order, queue } = require('./src/depot'), { pool } = require('./src/db'), id = () => crypto.randomUUID();
       (async () => { ${requests} })().then(() => process.exit(0));`;
     const env = {
       DATABASE_URL: database.url,
@@ -70,15 +86,25 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
 
   it('proves the handlers that a command reaches, also behind a test that misses its dropped message', async () => {
     const { code, stdout, stderr } = await prove(
-      `const before = await queue.count();
+      `${serve}
+      const before = await queue.count();
       await Promise.all([receive(id()), receive(id())]);
       assert.equal(await queue.count(), before + 2);
-      await ship(id());`,
+      await ship(id());
+      await restock(id());
+      await order(id());`,
       '--format=json',
     );
     const { handlers, passes, problems } = JSON.parse(stdout);
-    expect(handlers).toMatchObject([
+    expect(handlers.toSorted((a, b) => a.name.localeCompare(b.name))).toMatchObject([
+      {
+        name: 'order',
+        verdict: 'proved',
+        summary: expect.stringMatching(/^same statements, same messages; its stated gap remains: .* loses the event$/),
+        observed: { outsideCalls: [], earlyCommits: 0 },
+      },
       { name: 'receive', verdict: 'proved', summary: expect.stringContaining('legacy loses 2, outbox loses 0') },
+      { name: 'restock', verdict: 'proved', summary: expect.stringContaining('legacy loses 1, outbox loses 0') },
       { name: 'scrap', verdict: 'not-proved', summary: 'not reached by this command' },
       { name: 'ship', verdict: 'proved', observed: { calls: 1, outsideCalls: [] } },
     ]);
@@ -89,32 +115,38 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
   });
 
   it('reports a handler that fails only in its scope, and a command that fails with it', async () => {
-    edit('src/depot.js', '[id]);', "[id]); await pool.query('SELECT 1 / 0').catch(() => {});");
-    const { code, stdout } = await prove('await ship(id()); await receive(id());');
+    for (const name of ['ship', 'restock']) insert(name, "await pool.query('SELECT 1 / 0').catch(() => {});");
+    const { code, stdout } = await prove('await ship(id()); await restock(id());');
     expect(stdout).toMatch(
-      /receive +1 call +DIFFERS: it threw DatabaseError 22012 0 times without the scope, once with it/,
+      /restock +1 call +DIFFERS: it threw DatabaseError 22012 0 times without the scope, once with it/,
     );
     expect(stdout).toMatch(/ship +1 call +not proved: the command passes with scopes off and fails with them on/);
     expect(code).toBe(1);
   });
 
-  it('reports a message that an early commit leaves without a row, and a request in the transaction', async () => {
-    edit('src/depot.js', '[id]);', "[id]); await fetch(globalThis.url); await pool.query('LISTEN items');");
-    const { code, stdout } = await prove(`const server = http.createServer((_, response) => response.end());
-      await events.once(server.listen(0, '127.0.0.1'), 'listening');
-      globalThis.url = 'http://127.0.0.1:' + server.address().port + '/' + id();
-      await receive(id());`);
-    expect(stdout).toContain("LOSES: 'depot' was sent without a row, after an early commit (session)");
+  it('reports a message that an early commit parts from its write, and a request in the transaction', async () => {
+    const listen = "await pool.query('LISTEN items');";
+    insert('restock', `await fetch(globalThis.url); ${listen}`);
+    insert('receive', listen);
+    insert('ship', `${listen} await pool.query('UPDATE items SET amount = 1');`);
+    insert('order', listen);
+    const { code, stdout } = await prove(
+      `${serve} for (const each of [restock, receive, ship, order]) await each(id());`,
+    );
+    expect(stdout).toMatch(/restock +1 call +LOSES: '.*' was sent without a row, after an early commit \(session\)/);
+    expect(stdout).toMatch(/receive +1 call +LOSES: '.*' was stored after an early commit \(session\).*outbox loses 1/);
+    expect(stdout).toMatch(/ship +1 call +same statements.*outbox loses 0\n +the scope committed early \(session\)/);
+    expect(stdout).toMatch(/order +1 call +same statements.*stated gap.*\n(?! )/);
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);
   });
 
   it('reports a job whose name depends on what other connections see', async () => {
-    edit('src/depot.js', ".add('receive'", ".add((await isVisible(id)) ? 'receive' : 'reject'");
+    edit('src/depot.js', ".add('restock'", ".add((await isVisible(id)) ? 'restock' : 'reject'");
     const { stdout } = await prove(`const other = new (require('pg').Pool)(pool.options);
       globalThis.isVisible = async (item) => (await other.query('SELECT 1 FROM items WHERE id = $1', [item])).rowCount;
-      await receive(id());`);
-    expect(stdout).toContain("DIFFERS: 'depot / receive' {id: string} was published once without the scope, 0 times");
+      await restock(id());`);
+    expect(stdout).toContain("DIFFERS: 'depot / restock' {id: string} was published once without the scope, 0 times");
   });
 
   it('proves a bundle only while it is as new as the source', async () => {
@@ -128,7 +160,9 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
 
   it('points to the migration if the outbox is missing', async () => {
     edit('src/outbox/runtime-settings.js', "outbox: 'outbox'", "outbox: 'missing'");
-    expect((await prove('await ship(id());')).stdout).toContain('has the migration run');
+    const { stdout } = await prove('await ship(id()); await restock(id()).catch(() => {});');
+    expect(stdout).toMatch(/ship +1 call +LOSES: .* without a row.*\n.*has the migration run/);
+    expect(stdout).toMatch(/restock +1 call +DIFFERS: .*(?:\n .*)*has the migration run/);
   });
 
   it('blames a command that differs from itself, until it is reset', async () => {

@@ -78,6 +78,8 @@ export class Trace {
   private readonly chain: readonly Trace[];
   private readonly inner: Trace[] = [];
   private readonly earlyCommits: string[] = [];
+  /** The reason of an early commit that no write has followed. */
+  private afterEarlyCommit: string | undefined;
   private steps: Steps = { statements: [], messages: [], outsideCalls: [] };
   private transaction: TransactionTrace | undefined;
   private transactionMs: number | null = null;
@@ -136,6 +138,8 @@ export class Trace {
   add(list: keyof Steps, step: Step): UpdateStep {
     const copies = this.chain.map((trace) => {
       const copy = trace.workEndedAt === null ? { ...step } : { ...step, isLate: true };
+      if (step['isWrite'] === true) trace.noteWrite();
+      if (list === 'messages') Object.assign(copy, { afterEarlyCommit: trace.afterEarlyCommit });
       if (trace.ending !== null) trace.lateSteps += 1;
       trace.steps[list].push(copy);
       trace.write();
@@ -157,8 +161,17 @@ export class Trace {
     this.write();
   }
 
+  noteWrite(): void {
+    this.afterEarlyCommit = undefined;
+  }
+
   noteEarlyCommit(reason: string): void {
     this.earlyCommits.push(reason);
+    this.afterEarlyCommit = reason;
+    // A commit on another connection is only reported when the message is stored.
+    if (this.transaction?.beganAt === null)
+      for (const message of this.steps.messages)
+        if (message['isStored'] !== true) message['afterEarlyCommit'] ??= reason;
     this.write();
   }
 
@@ -210,6 +223,8 @@ export function traceTransaction(scope: object, isOpen: boolean): void {
   const transaction = transactionOf(scope);
   const { beganAt, traces } = transaction;
   transaction.beganAt = isOpen ? performance.now() : null;
+  // A write is recorded before the early commit that it causes, and then begins the next transaction.
+  if (isOpen) for (const trace of traces) trace.noteWrite();
   if (beganAt !== null) for (const trace of traces) trace.noteTransaction(performance.now() - beganAt);
 }
 

@@ -53,7 +53,8 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
   const [off, on] = [callsIn('off'), callsIn('on')];
   const offAgain = passes.some(({ kind }) => kind === 'off-again') ? callsIn('off-again') : null;
   const failure = findFailure(passes);
-  let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, evidence);
+  const surroundings = { ...evidence, protection: subject.protection };
+  let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, surroundings);
   if (off.length === 0 && subject.isExplicit)
     judgement = notProved("the explicit form has no scope to switch off; undo it, and rewrite with '--form captured'");
   // A handler that the failing command never got to is not the cause.
@@ -66,7 +67,7 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
     judgement = notProved('the command ran a build that is older than the source; delete it and build again');
   const { verdict, rule, summary, details } = judgement;
   const { name, file, line, label } = subject;
-  const effects = findSideEffects(on, evidence);
+  const effects = findSideEffects(on, surroundings);
   const main = rule === null ? [] : [toProblem(rule, [`${label}: ${summary}`, ...details].join('\n'), subject)];
   return {
     label,

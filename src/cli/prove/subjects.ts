@@ -2,6 +2,7 @@ import { UsageError } from '../../core/errors.js';
 import { invocation } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import { nearestNames } from '../../core/nearest.js';
+import type { Protection } from '../../core/outcome.js';
 import { matchRecord, type Target } from '../../prove/match.js';
 import type { TraceRecord } from '../../prove/record.js';
 import type { Locate } from '../../workspace/source-maps.js';
@@ -14,6 +15,8 @@ export interface Subject extends Target {
   readonly findingIds: readonly string[];
   /** It stores its event without a scope, so there is nothing to switch off. */
   readonly isExplicit: boolean;
+  /** Set for a quiet scope. */
+  readonly protection?: Protection | undefined;
 }
 
 /** Returns the handlers that store an event. */
@@ -21,7 +24,7 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
   const functions = [...result.findings, ...result.safe].flatMap(({ handler }) => handler ?? []);
   return facts.handlers
     .filter((handler) => [handler, ...handler.findings].some(({ stage }) => stage !== 'legacy'))
-    .map(({ file, line, name, label, events, findings }) => {
+    .map(({ file, line, name, label, events, findings, protection }) => {
       const text = workspace.read(file) ?? '';
       const { start = 0, end = 0 } = functions.find((each) => each.file === file && each.line === line)?.span ?? {};
       const lastLine = text.slice(0, end).split('\n').length;
@@ -36,6 +39,7 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
         label,
         events: [...events, ...stored.flatMap(({ type }) => type ?? [])],
         findingIds: findings.map(({ id }) => id),
+        protection,
         isExplicit: /\bstore(?:All)?\(/.test(text.slice(start, end)) && !/withOutbox/i.test(text),
       };
     });
