@@ -43,7 +43,7 @@ function outline(shop: Shop): string {
 
 describe('the default rewrite', () => {
   // prettier-ignore
-  it.each<readonly [string, string, string, string, Rule['files']?]>([
+  it.each<[string, string, string, string, Rule['files']?]>([
     ['a logger and a read', `${FLUSH} $this->logger->info('a'); $this->em->find(Order::class, 1); ${SEND}`, 'all-writes', '[ flush dispatch ]'],
     ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'all-writes', '[ insert insert dispatch ]'],
     ['two statements on MySQL', `${INSERT} ${INSERT} ${SEND}`, 'last-write', '[ insert insert dispatch ]', onMariadb],
