@@ -66,8 +66,8 @@ describe('place', () => {
     await db.destroy();
   })();`;
     const output = execFileSync(process.execPath, ['-e', main], { cwd, env: { DATABASE_URL: database.url } });
-    expect(JSON.parse(String(output))).toMatchObject([
-      [1, 2].map((id) => ({ type: 'order.placed', payload: { id, eventId: expect.any(String) } })),
+    expect(JSON.parse(String(output))).toEqual([
+      [1, 2].map((id) => expect.objectContaining({ type: 'order.placed', payload: { id } })),
       [],
     ]);
   },

@@ -86,6 +86,7 @@ describe('the migration of the outbox', () => {
         'crash-pass',
         'delivery',
         'process-wide',
+        'scope-quiet',
         'scope-reports',
         'scope-switch',
         'scope-trace',
@@ -94,6 +95,7 @@ describe('the migration of the outbox', () => {
         'driver-types',
         'driver',
         'scope-turns',
+        'capture-quiet',
         'mocks',
         'scope-trace-messages',
         'payload-cipher',
@@ -102,6 +104,7 @@ describe('the migration of the outbox', () => {
         'read-back',
         'scope-metrics',
         'scope-trace-calls',
+        'pending-call',
         'runtime-settings',
       ].map((name) => `src/outbox/${name}.ts`),
     ]);
