@@ -72,11 +72,16 @@ export class ExampleApp {
     // Sequelize is linked from the test tools, and loads the copy of pg that is there.
     const user = path.join(this.root, 'node_modules/sequelize');
     const paths = [existsSync(user) ? realpathSync(user) : this.root];
-    return this.preload(`const { prototype } = require(require.resolve('pg', ${JSON.stringify({ paths })})).Client;
-const { query } = prototype;
-prototype.query = function (...args) {
-  if (${String(statement)}.test(args[0].text ?? args[0])) ${moment === 'before' ? 'die()' : "this.connection.prependOnceListener('readyForQuery', die)"};
-  return query.apply(this, args);
+    // A quiet scope sends its COMMIT in a batch, so only the server's answer shows it.
+    const [owner, method, text] =
+      moment === 'before'
+        ? ['Client', 'query', 'args[0].text ?? args[0]']
+        : ['Connection', 'emit', "args[0] === 'commandComplete' ? args[1].text : ''"];
+    return this.preload(`const { prototype } = require(require.resolve('pg', ${JSON.stringify({ paths })})).${owner};
+const original = prototype.${method};
+prototype.${method} = function (...args) {
+  if (${String(statement)}.test(${text})) die();
+  return original.apply(this, args);
 };`);
   }
 
