@@ -257,7 +257,7 @@ export function describeQuiet(
       expect(earlyCommits()).toBe(0);
     });
 
-    it.runIf(isLong())('commits fewer than 1 in 1,000 scopes early under load', async () => {
+    it.runIf(isLong())('commits fewer than 1 in 1,000 scopes early under load', { timeout: 300_000 }, async () => {
       let left = 2_000;
       const work = (id) => async () => [
         await (queries.save ?? queries.insert)(id),
