@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import { findPhpRewritesToRedo } from '../../src/rewrite/php/redo.js';
+import { findRewritesToRedo } from '../../src/cli/status/redo.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
 import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
 import { defaultConfig } from '../../src/workspace/config.js';
@@ -137,7 +137,7 @@ describe('the rewrites to redo', () => {
     const shop = subject(body);
     expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
 
-    expect(findPhpRewritesToRedo(inputOf(shop))).toEqual(
+    expect(await findRewritesToRedo(inputOf(shop))).toEqual(
       reasons.map((reason) => ({
         file: 'src/Service/Subject.php',
         line: expect.any(Number),

@@ -12,12 +12,17 @@ export interface Redo extends Place {
 export async function findRewritesToRedo(input: RewriteInput): Promise<readonly Redo[]> {
   const { findings, safe } = input.analysis.result;
   const stored = [
-    ...findings.filter(({ stage }) => stage !== 'legacy'),
+    ...findings
+      .filter(({ stage }) => stage !== 'legacy')
+      .map(({ publish, protection }) => ({ file: publish.file, protection })),
     ...safe.filter(({ reason }) => reason === 'outbox-store'),
   ];
   if (stored.every(({ protection }) => protection !== undefined)) return [];
-  const { findScopesToRedo } = await import('../../rewrite/typescript/redo.js');
-  return findScopesToRedo(input);
+  const isPhp = ({ file }: Pick<Place, 'file'>): boolean => file.endsWith('.php');
+  return [
+    ...(stored.every(isPhp) ? [] : (await import('../../rewrite/typescript/redo.js')).findScopesToRedo(input)),
+    ...(stored.some(isPhp) ? (await import('../../rewrite/php/redo.js')).findPhpRewritesToRedo(input) : []),
+  ];
 }
 
 export function redoLines(all: readonly Redo[]): readonly string[] {
