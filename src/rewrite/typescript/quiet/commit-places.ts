@@ -22,13 +22,21 @@ export function findPlace(state: PlanState, barrier: Step, open: readonly Step[]
     const fits = (each: ts.Node): boolean =>
       canCommitAt(state, { frame, node: each }) && open.every((step) => hasEnded(step, { frame, node: each }));
     if (statement === undefined || !fits(statement)) continue;
-    const earlier = runBefore(statement);
     const publishes = (each: ts.Node): boolean =>
       indexOf(state.steps).publishes.all.some((step) => isUnder(step, { frame, node: each }));
-    const first = earlier[earlier.findLastIndex((each) => !fits(each) || publishes(each)) + 1] ?? statement;
-    return splitsSharedState(first, statement) ? undefined : { frame, node: first };
+    const [first, last] = hoist(statement, (each) => fits(each) && !publishes(each));
+    return splitsSharedState(first, last) ? undefined : { frame, node: first };
   }
   return undefined;
+}
+
+/** Returns the first and the last statement of the run that ends in one. It leaves a `try`, whose `catch` must not get the commit's error. */
+function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): readonly [ts.Node, ts.Node] {
+  const earlier = runBefore(statement);
+  const first = earlier[earlier.findLastIndex((each) => !canPass(each)) + 1] ?? statement;
+  const host = first.parent.parent;
+  const opensTry = ts.isTryStatement(host) && host.tryBlock.statements[0] === first;
+  return opensTry && statementOf(host)?.statement === host && canPass(host) ? hoist(host, canPass) : [first, statement];
 }
 
 /** Returns the statements directly before one that never wait. */
