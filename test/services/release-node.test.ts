@@ -90,8 +90,10 @@ export async function takeBack(parcels: Repository<Parcel>, id: string): Promise
 `;
     writeFileSync(path.join(folder, 'src/returns.ts'), jobs);
     const args = ['rewrite', 'takeBack', '--to', 'dual-publish', '--answer', 'database:parcels:parcels=yes', '--write'];
-    expect((await run(folder, args)).stdout).toContain('outboxify update --write');
-    rmSync(path.join(folder, 'src/outbox/buses/message.ts'));
+    for (const older of ['message', 'event-id']) {
+      expect((await run(folder, args)).stdout).toContain('outboxify update --write');
+      rmSync(path.join(folder, `src/outbox/buses/${older}.ts`));
+    }
     await runOk(folder, args);
     linkPackages(folder);
     expect(compile(folder)).toEqual([]);
