@@ -436,6 +436,16 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     });
   });
 
+  it("sends inside the work's own transaction with `inTransaction: false`", async () => {
+    const work = async (own) => {
+      await insert('a', own);
+      await add('a');
+      expect(await kit.state()).toMatchObject({ items: [], sent: ['a'] });
+    };
+    await scope(() => inTransaction('BEGIN', work), { inTransaction: false });
+    await kit.expectOnly('a');
+  });
+
   it('can be switched off, traced, and put through a crash pass', async () => {
     const traced = async (scopes, id, prepare = ignore as (folder: string) => unknown) => {
       const folder = mkdtempSync(path.join(kit.runtime.folder, 'trace-'));

@@ -36,7 +36,7 @@ export interface ScopeOptions {
   readonly defer?: true | readonly string[];
   /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */
   readonly withdraw?: boolean;
-  /** In a quiet scope: the work runs in a transaction that is open around it, and its sends follow that commit. */
+  /** In a quiet scope: the work runs in a transaction that is open around it, and its sends follow that commit. With `false`, they do not wait for any. */
   readonly inTransaction?: boolean;
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;

@@ -30,7 +30,8 @@ export function joinKnex(knex: unknown): void {
   const methods = belowOverrides(target, ['acquireConnection', 'releaseConnection']);
   const [acquire, release] = [methods.acquireConnection.bind(target), methods.releaseConnection.bind(target)];
   const pool = new SqlPool(client, {
-    acquire,
+    acquire: () =>
+      propertyOf(target.pool, 'destroyed') === true ? Promise.reject(new Error('The pool is closed.')) : acquire(),
     release: (raw, isBroken): void =>
       void release(
         isBroken ? Object.assign(raw, { [disposed]: 'a statement of an outbox scope has failed' }) : raw,

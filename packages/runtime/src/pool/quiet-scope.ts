@@ -201,7 +201,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   isInTransaction({ options }: Frame): boolean {
-    if (this.isParallel) return false;
+    if (this.isParallel || options.inTransaction === false) return false;
     if (this.own !== null) return true;
     return !this.hasBegun && this.outer.current !== null && (this.outer.isCurrentOwn || options.inTransaction === true);
   }

@@ -110,7 +110,9 @@ export class QuietTransaction<Real extends Connection> {
     };
     try {
       // Outside a transaction, MongoDB lets the second writer of a document wait. Inside one, it fails at once.
-      return await (dialect === 'mongodb' ? repeat(attempt, isConflict) : attempt());
+      if (dialect === 'mongodb') return await repeat(attempt, isConflict);
+      // Its place in the queue for a row can close a cycle of two other scopes, just before those give way.
+      return await (dialect === 'postgresql' ? repeat(attempt, (error) => hasCode(error, /^40P01$/)) : attempt());
     } catch (error) {
       // On its own, the statement has the error that the code knows, and `insertMany` keeps its first documents.
       const isOfServer =
