@@ -1,7 +1,9 @@
 import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
+import type { Handler } from '../../core/finding.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
 import { answersAccepting, listRisks } from '../../rewrite/engine/risks.js';
+import { questionId } from '../../rewrite/engine/verdict.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { keepAnswerApart, readKeptAnswers } from '../../workspace/answers.js';
 import type { Change } from '../../workspace/sink.js';
@@ -21,6 +23,11 @@ export function parseAnswers(given: readonly string[] = []): Answers {
       });
     }),
   );
+}
+
+/** `--answer gap=…` is for the handlers of this run. It is kept under their own ids, so that later handlers are still asked. */
+export function withOwnGap({ gap, ...others }: Answers, { file, name }: Pick<Handler, 'file' | 'name'>): Answers {
+  return gap === undefined ? others : { [questionId('gap', file, name)]: gap, ...others };
 }
 
 /** Questions that earlier releases asked where this one can tell by itself. A script may still answer them. */
@@ -86,6 +93,7 @@ function assertAnswersFit(
 function noteUnused(given: Answers, prepared: Prepared): Prepared {
   const notes = Object.entries(given)
     .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
+    .filter(([id, value]) => kindOf(id) !== 'gap' || value !== 'as-is')
     .map(
       ([id, value]) =>
         `Answer ${id}=${value} was not used: this rewrite has no such id, or does not offer that choice for it. Check it against the defaults taken.`,

@@ -14,7 +14,7 @@ import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
 import { assertSelection, runAll } from './all.js';
-import { parseAnswers, prepareAnswered } from './answers.js';
+import { parseAnswers, prepareAnswered, withOwnGap } from './answers.js';
 import { nameAndOptions, report, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
@@ -106,10 +106,11 @@ interface Request {
 }
 
 function handlerJob({ context, analysis }: Analysed, finding: Finding, request: Request): Job {
-  const { options, to, answers } = request;
+  const { options, to } = request;
   let { accepted = {} } = request;
   const { workspace, config } = context;
   const { handler, id } = finding;
+  const answers = withOwnGap(request.answers, handler);
   const findings = findingsOfHandler(analysis, finding) ?? [finding];
   const name = handlerSubject(
     handler,
