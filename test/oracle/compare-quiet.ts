@@ -10,6 +10,9 @@ const idsOf = (statements: readonly Statement[]): string[] =>
   statements.flatMap((each) => ('id' in each ? each.id : []));
 /** A step is the id of its statement, with a suffix in a loop. */
 const idOf = (step: string): string => /^s\d+/.exec(step)?.[0] ?? step;
+const roundOf = (step: string): string => /-\w$/.exec(step)?.[0] ?? '';
+const isOfRound = (id: string, step: string): boolean =>
+  roundOf(step) === '' || ['', roundOf(step)].includes(roundOf(id));
 const statementOf = ({ program }: Runs, step: string): Statement | undefined =>
   all(program.body).find((each) => 'id' in each && each.id === idOf(step));
 const failedSend = ({ fault }: Runs): string | null => (fault?.kind === 'publish' ? fault.id : null);
@@ -92,7 +95,7 @@ function breaksProtection(runs: Runs): boolean {
     const leading = handler.slice(0, handler.indexOf(idOf(step)));
     const own = begun
       .slice(announced.length)
-      .filter((id) => id in commits && leading.includes(idOf(id)) && !isLoose(runs, id));
+      .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(id, step) && !isLoose(runs, id));
     const isApart = (id: string): boolean => commits[id] !== commits[step];
     return protection === 'all-writes' ? own.some(isApart) : own.length > 0 && own.every(isApart);
   });

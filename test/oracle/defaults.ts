@@ -122,7 +122,7 @@ export function renderDefault(shape: DefaultShape, names: Names, syntax: OrmSynt
     case 'caught-error':
       return { text: `if (${condition}) throw new Error('refused');` };
     case 'update-of-no-row': {
-      const update = updates[syntax.orm]?.(`${condition} ? 'none' : 'seed'`);
+      const update = updates[syntax.orm]?.(`begin(${condition} ? 'none' : 'seed')`);
       if (update === undefined) return { text: '' };
       return {
         text: `const ${step} = await ${update[0]};\nif (${step}${update[1]} === 0) throw new Error('refused');`,

@@ -159,7 +159,11 @@ export async function createHost(
     );
     // This is the helper that a handler may leave running.
     const save = module.exports['saveItem'] as ((...args: unknown[]) => Promise<unknown>) | undefined;
-    if (save !== undefined) module.exports['saveItem'] = (...args: unknown[]) => recorder.track(save(...args));
+    if (save !== undefined)
+      module.exports['saveItem'] = (...args: unknown[]) => {
+        const end = markBusy();
+        return save(...args).finally(end);
+      };
     return module.exports;
   };
 

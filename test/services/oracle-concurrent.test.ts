@@ -18,6 +18,7 @@ const run = (orm, engine, names, more = {}) =>
     programs: names.map((name, at) => contended(at + 1, name)),
     ...more,
   });
+const closing = (program) => ({ ...program, closesGaps: true });
 const summaryOf = ({ failures }) => failures.map((each) => `${each.program.contentions}: ${ruleOf(each)}`);
 
 describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with concurrent requests', () => {
@@ -56,7 +57,7 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
     ['typeorm', 'mariadb'],
   ])('finds no difference in handlers and subscribers for %s on %s', async (orm, engine) => {
     const programs = contentionsOf(orm, isJoined).map((name, at) => contended(at + 1, name));
-    for (const each of [programs, programs.slice(0, 4).map(asSubscriber)]) {
+    for (const each of [programs, programs.slice(0, 4).map(asSubscriber), ...repetitions(programs.map(closing))]) {
       const report = await run(orm, engine, [], { isJoined, programs: each });
       expect(summaryOf(report)).toEqual([]);
       expect(report.codemods.length).toBeGreaterThan(each.length - 3);
@@ -86,7 +87,11 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
     ],
   ])('fails without %s', async (_, orm, engine, name, remedy, replacement, rule) => {
     const sabotage = (text) => text.replace(remedy, replacement);
-    expect((await run(orm, engine, [name], { isJoined, sabotage })).failures.map(ruleOf)).toEqual([rule]);
+    expect(
+      (await run(orm, engine, [], { isJoined, sabotage, programs: [closing(contended(1, name))] })).failures.map(
+        ruleOf,
+      ),
+    ).toEqual([rule]);
   });
 });
 
@@ -95,7 +100,7 @@ describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits 
     ['mongodb', 'mongodb', 'failure-record', 'keep'],
     ['mysql2', 'mariadb', 'payment', 'external=commit-before'],
   ])('has no new errors with %s on %s: %s', async (orm, engine, name, answer) => {
-    const program = { ...contended(1, name), answerSeed: 6 };
+    const program = closing({ ...contended(1, name), answerSeed: 6 });
     const report = await run(orm, engine, [], {
       isJoined: true,
       programs: [
