@@ -91,7 +91,22 @@ const cases = {
   caughtSynchronousSends: [
     "try {\n    channel.sendToQueue('lent', Buffer.from(id));\n    channel.sendToQueue('due', Buffer.from(id));\n  } catch {\n    return 'failed';\n  }",
     'all-writes',
-    'defer: true',
+    "defer: ['lent']",
+    1,
+  ],
+  outcomeIsChecked: [
+    "const isSent = await queue.add('lent', { id }).then(() => true, () => false);\n  if (!isSent) await axios.post('/lent');",
+    'all-writes',
+    'withdraw: true',
+  ],
+  eachSendIsCaught: [
+    `for (const each of flag) {\n    try {\n      ${add}\n    } catch {\n      each.hasFailed = true;\n    }\n  }`,
+    'gap',
+  ],
+  responseInCatch: [
+    `try {\n    ${second}\n  } catch {\n    return void (await axios.post('/failed'));\n  }\n  ${add}`,
+    'last-write',
+    '',
     1,
   ],
   unawaitedPublisher: ['announceLater(id).catch(logger.error);', 'all-writes'],
@@ -139,7 +154,43 @@ it('commits where the code has just waited, so that no other request comes betwe
   );
   const patchOf = async (name) => (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).patch;
   expect(await patchOf('filled')).toMatch(/commitSoFar\(\);\n\+ +letter\.to = id/);
-  expect(await patchOf('guarded')).toMatch(/\n {3}if \(!letter\.isBusy\)[^]*\n\+ +await withOutbox/);
+  expect(await patchOf('guarded')).toMatch(/commitSoFar\(\);\n\+ +if \(!letter\.isBusy\)/);
+});
+
+it('sends at once in a transaction that goes on with the answer, keeps times apart, and sees an error middleware', async () => {
+  const inTransaction = (work) =>
+    `return db.transaction(async (trx) => {\n    await trx('books').insert({ id });\n    ${work}\n  });`;
+  const step = (name) => `await db('steps').insert({ id, name: '${name}' });`;
+  const handlers = {
+    jobId: inTransaction("return (await queue.add('lent', { id })).id;"),
+    caught: inTransaction(`try {\n      ${add}\n    } catch {\n      await trx('books').update({ id });\n    }`),
+    steps: `${step('packed')}\n  ${step('shipped')}\n  ${add}`,
+    stepsInLoop: `for (const each of flag) {\n    ${step('each')}\n  }\n  ${add}`,
+  };
+  const middleware = "exports.onError = async (error, req, res, next) => { await db('books').del(); next(error); };";
+  const { run } = await project(
+    {
+      ...script(`${head}\n${middleware}`, handlers),
+      'migrations/002_steps.sql': 'CREATE TABLE steps (id int, name text, made_at timestamptz DEFAULT now());',
+    },
+    packages,
+  );
+  const optionsOf = async (name) => {
+    const { patch, reasons, questions } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
+    expect([reasons, questions ?? []]).toEqual([[], []]);
+    return patch.match(/(?<=^\+.*)(?:(?:protection|withdraw|inTransaction): [\w'-]+|await commitSoFar)/gm).join(', ');
+  };
+  const phantom = "protection: 'gap', withdraw: true, inTransaction: false";
+  expect([await optionsOf('jobId'), await optionsOf('caught')]).toEqual([phantom, phantom]);
+  expect(await optionsOf('steps')).toBe("protection: 'last-write', withdraw: true");
+  expect(await optionsOf('stepsInLoop')).toBe("protection: 'last-write', withdraw: true, await commitSoFar");
+});
+
+it('keeps an answer about a gap for its handler alone', async () => {
+  const { run, rewrite } = await project(script(head, { one: bodies.gap, second: bodies.gap }), packages);
+  expect(await rewrite('one', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });
+  const { questions } = await run('rewrite', 'second', '--to', 'dual-publish');
+  expect(questions.map(({ id }) => id)).toEqual(['gap:src/loans.js:second']);
 });
 
 it('states the protection from the code, and keeps a gap as a finding at outbox-only', async () => {

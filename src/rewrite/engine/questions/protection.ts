@@ -4,17 +4,15 @@ import type { Decision } from '../verdict.js';
 
 const MAX_LISTED_CALLS = 5;
 
-/** `calls` describes the outside calls that stand between the last write and the publish. `obstacle` is a sentence on any other cause. */
-export function gapQuestion(id: string, calls: readonly string[], obstacle: string | null = null): Decision {
+/** `calls` describes the outside calls that stand between the last write and the publish. `other` explains any other cause. */
+export function gapQuestion(id: string, calls: readonly string[], other: string | null = null): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const cause =
-    calls.length > 0 || obstacle === null
-      ? `The write has to commit before ${listed}, which others can observe.`
-      : `The write has to commit by itself. ${obstacle}`;
+    calls.length > 0 || other === null ? `The write has to commit before ${listed}, which others can observe.` : other;
   return {
     id,
-    text: `${cause} Leave that gap before the publish?`,
+    text: `${cause} Leave that gap?`,
     choices: [
       {
         value: 'as-is',

@@ -1,5 +1,4 @@
 /** Writes the captures of a quiet scope, and returns its options. */
-import type { Protection } from '../../../core/outcome.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { renderEvents } from '../captured/options.js';
@@ -17,8 +16,8 @@ import { flowOf } from '../trace/flow.js';
 import { isPlainFunction } from '../trace/package-publish.js';
 import { describe, fileOf, isUnder, type Step } from '../trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
-import type { Draft } from './draft.js';
 import type { Send } from './sends.js';
+import type { Part } from './spans.js';
 import { findCompensation } from './withdraw.js';
 
 export interface QuietScope {
@@ -26,7 +25,7 @@ export interface QuietScope {
   renderOptions(isDecorator: boolean): string;
 }
 
-export function writeScope(state: ScopeState, draft: Draft, protection: Protection): QuietScope {
+export function writeScope(state: ScopeState, { draft, protection, findings }: Part): QuietScope {
   const { edits, verdict, span } = state;
   const { sends, commits, isInOuterTransaction, notice } = draft;
   if (notice !== null) {
@@ -70,6 +69,11 @@ export function writeScope(state: ScopeState, draft: Draft, protection: Protecti
   );
   const types =
     deferred.length === events.length ? 'true' : `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
+  const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
+  // A failed send still rolls the code's own transaction back.
+  const mayRollBack =
+    !sends.some((send) => send.isInTransaction) &&
+    findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const fields = [
     'quiet: true',
     ...(protection === 'all-writes' ? [] : [`protection: ${quoted(style, protection)}`]),
@@ -77,8 +81,8 @@ export function writeScope(state: ScopeState, draft: Draft, protection: Protecti
       ? []
       : [`holds: ${quoted(style, commits.holds)}`]),
     ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
-    ...(compensation === null ? [] : ['withdraw: true']),
-    ...(isInOuterTransaction ? ['inTransaction: true'] : []),
+    ...(compensation !== null || keepsPhantoms || mayRollBack ? ['withdraw: true'] : []),
+    ...(isInOuterTransaction || keepsPhantoms ? [`inTransaction: ${String(!keepsPhantoms)}`] : []),
   ];
   return {
     events,

@@ -6,26 +6,38 @@ import { findVariable } from '../../../editing/scope.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import { changedBy } from '../rules/default-places.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { meetingOf } from '../trace/branches.js';
+import { cannotFollow, meetingOf } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
 import { fileOf, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
+import { precedes } from './order.js';
 
 /**
  * Returns the outermost statement that leads to a barrier and begins after all the open work has ended. A commit lets other
  * requests run, so it stands where the code has just waited anyway.
  */
 export function findPlace(state: PlanState, barrier: Step, open: readonly Step[]): Level | undefined {
+  const publishes = indexOf(state.steps).publishes.all;
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
     const fits = (each: ts.Node): boolean =>
-      canCommitAt(state, { frame, node: each }) && open.every((step) => hasEnded(step, { frame, node: each }));
+      canCommitAt(state, { frame, node: each }) &&
+      open.every((step) => (step === barrier ? isInLoopBody(each) : hasEnded(step, { frame, node: each })));
     if (statement === undefined || !fits(statement)) continue;
-    const publishes = (each: ts.Node): boolean =>
-      indexOf(state.steps).publishes.all.some((step) => isUnder(step, { frame, node: each }));
-    const [first, last] = hoist(statement, (each) => fits(each) && !publishes(each));
-    return splitsSharedState(first, last) ? undefined : { frame, node: first };
+    const canPass = (each: ts.Node): boolean =>
+      fits(each) && !publishes.some((step) => isUnder(step, { frame, node: each }));
+    for (let own: ts.Node | undefined = statement; own !== undefined;) {
+      const [first, last] = hoist(own, canPass);
+      if (!splitsSharedState(first, last)) return { frame, node: first };
+      // Around a branch, the commit happens on every path. The stated protection allows for that only if the barrier leads to a publish.
+      const outer: ts.Node | undefined = statementOf(last.parent)?.statement;
+      const isStated = publishes.every(
+        (step) => !precedes(state.steps, open[0] ?? barrier, step) || !cannotFollow(barrier, step),
+      );
+      own = outer !== undefined && isStated && canPass(outer) ? outer : undefined;
+    }
+    return undefined;
   }
   return undefined;
 }
@@ -43,6 +55,15 @@ function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): re
 function runBefore(statement: ts.Node): readonly ts.Node[] {
   const earlier = statementOf(statement)?.list.statements.filter((each) => each.end <= statement.pos) ?? [];
   return earlier.slice(earlier.findLastIndex(waits) + 1);
+}
+
+/** A step that is its own barrier has ended when the next round of its loop begins. */
+function isInLoopBody(statement: ts.Node): boolean {
+  return (
+    ts.findAncestor(statement.parent, (node) =>
+      isFunctionNode(node) ? 'quit' : ts.isIterationStatement(node, false),
+    ) !== undefined
+  );
 }
 
 function waits(node: ts.Node): boolean {

@@ -3,11 +3,21 @@ import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { isUndoneWith } from '../rules/query-rules.js';
+import { wouldTie } from '../rules/shared-transaction.js';
 import { flowOf } from '../trace/flow.js';
 import { useOf } from '../trace/uses.js';
 import { calledBy } from '../trace/origins.js';
+import { rowChangeOf } from '../trace/row-changes.js';
 import { indexOf } from '../trace/step-index.js';
-import { isQuery, isUnder, type ExternalStep, type Level, type QueryStep, type Step } from '../trace/trace.js';
+import {
+  isQuery,
+  isUnder,
+  sharesLoop,
+  type ExternalStep,
+  type Level,
+  type QueryStep,
+  type Step,
+} from '../trace/trace.js';
 import { findPlace } from './commit-places.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
@@ -63,38 +73,46 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
     if (level === undefined) stuck.push(step);
     else places.push({ level, step });
   }
-  const flushes = indexOf(steps).writes.all.flatMap((write) => findFlushBefore(state, sends, places, write) ?? []);
-  return { holds, writes, barriers, stuck, places: [...places, ...flushes].map(({ level }) => level) };
+  for (const write of indexOf(steps).writes.all) {
+    const tied = findTiedInserts(state, writes, write);
+    const pending = findPendingSend(state, sends, write);
+    const open = [...tied, ...(pending === undefined ? [] : [pending])].filter(
+      (each) => !places.some((closer) => closes(state, closer, each, write)),
+    );
+    const level = open.length === 0 ? undefined : findPlace(state, write, open);
+    if (level === undefined) continue;
+    places.push({ level, step: write });
+    const isCommitted =
+      tied.length === 0 && pending !== undefined && precedes(steps, pending, write) && runsWith(pending, write);
+    if (!isCommitted && writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
+  }
+  return { holds, writes, barriers, stuck, places: places.map(({ level }) => level) };
+}
+
+/** In one transaction, PostgreSQL gives all rows the same `now()`. Returns the earlier inserts that a write would tie with. */
+function findTiedInserts(state: PlanState, writes: readonly QueryStep[], write: QueryStep): readonly Step[] {
+  const { code, steps } = state;
+  const earlier = writes.filter((each) => leadsTo(steps, each, write) && !isUndoneWith(state, each, write));
+  if (code.context.service.database !== 'postgresql' || earlier.length === 0) return [];
+  const own = rowChangeOf(code, write);
+  return earlier.filter((each) => {
+    const change = own?.kind === 'insert' ? rowChangeOf(code, each) : null;
+    return own !== null && change !== null && wouldTie(code, change, own);
+  });
 }
 
 /** The run time would throw the error of a stand-in from the next write, and an ORM wraps the errors of its statements. */
-function findFlushBefore(
-  state: PlanState,
-  sends: readonly Send[],
-  places: readonly Closer[],
-  write: QueryStep,
-): Closer | undefined {
+function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): Step | undefined {
   const { steps } = state;
   const earlier = indexOf(steps).writes.before(write).at(-1);
-  const pending = sends.filter(
-    (send) =>
-      send.mode === 'awaited' &&
-      !send.isInTransaction &&
-      send.flushAfter === null &&
-      precedes(steps, send.step, write) &&
-      (earlier === undefined || precedes(steps, earlier, send.step)),
+  const isPending = ({ step }: Send): boolean =>
+    precedes(steps, step, write)
+      ? earlier === undefined || precedes(steps, earlier, step)
+      : leadsTo(steps, step, write) && (earlier === undefined || !sharesLoop(earlier, write));
+  const last = sends.findLast(
+    (send) => send.mode === 'awaited' && !send.isInTransaction && send.flushAfter === null && isPending(send),
   );
-  const last = pending.at(-1);
-  if (
-    last === undefined ||
-    isAwaitedBy(last, write) ||
-    isUndoneWith(state, write, write) ||
-    !runsWith(last.step, write)
-  )
-    return undefined;
-  if (places.some((closer) => closes(state, closer, last.step, write))) return undefined;
-  const level = findPlace(state, write, [last.step]);
-  return level && { level, step: write };
+  return last === undefined || isAwaitedBy(last, write) || isUndoneWith(state, write, write) ? undefined : last.step;
 }
 
 /** A write that follows the last message has nothing to commit with. */

@@ -1,22 +1,37 @@
 /** Decides which sends wait for the next commit, so that the messages of one write are stored together. */
+import { ts } from '../../../core/typescript.js';
 import { eventsOf } from '../captured/event-types.js';
 import { findResultUses } from '../captured/result-rules.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { callbackOf } from '../captured/send-callbacks.js';
 import { findExpectation } from '../rules/expected-messages.js';
 import { indexOf } from '../trace/step-index.js';
-import { isInFailurePath, isInFrame, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
+import {
+  isInFailurePath,
+  isInFrame,
+  isPublish,
+  isQuery,
+  isUnder,
+  levelsOf,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
+import { alwaysFails } from '../trace/uses.js';
+import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
-export function planSends(state: ScopeState, isInOuterTransaction: boolean): readonly Send[] {
-  const sends = indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction));
+export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayDefer: boolean): readonly Send[] {
+  const read = (keepsPhantoms: boolean): readonly Send[] =>
+    indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction, keepsPhantoms));
+  const cured = read(false);
+  const sends = cured.some((send) => send.isInTransaction && needsAnswer(state, send)) ? read(true) : cured;
   const inPlace = (send: Send, deferred: readonly Send[]): Send =>
     send.isSynchronous && !send.isInTransaction ? { ...send, ...routeError(state, sends, send, deferred) } : send;
   const wanted = sends.filter((send) => {
     const undeferred = inPlace(send, []);
-    return sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
+    return mayDefer && sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
   });
   let deferred = withSameRoutes(state, sends, wanted);
   for (let count = -1; count !== deferred.length;) {
@@ -42,7 +57,7 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
   const { steps } = state;
   const { awaits, writes } = indexOf(steps);
   const [first, second] = [earlier.step, later.step];
-  if (earlier.isInTransaction || !mayPrecede(steps, first, second)) return null;
+  if (earlier.isInTransaction || earlier.isPhantom || !mayPrecede(steps, first, second)) return null;
   // A message in a `catch` announces the failure, and not the write.
   if (isInFailurePath(second) && !isInFailurePath(first)) return null;
   const isSameRound = precedes(steps, first, second);
@@ -54,7 +69,11 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
       : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
   const between = writes.all.filter(isBetween);
   if (between.some((write) => runsWith(write, second, between))) return null;
-  if (earlier.flushAfter !== null) return first;
+  const { flushAfter } = earlier;
+  const isFlushedLater = (flush: Level): boolean =>
+    isSameRound ? flush.node === later.flushAfter?.node : loop !== undefined && isUnder(loop, flush);
+  if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
+  if (earlier.isDeferred) return null;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
   const waits = (pause: Step): boolean =>
     !earlier.isSynchronous ||
@@ -85,6 +104,18 @@ function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: reado
     );
   const all = sends.filter((send) => chosen.some((each) => each === send || shareRoute(each, send)));
   return all.length === chosen.length ? all : withSameRoutes(state, sends, all);
+}
+
+/** True if code inside its own transaction goes on with the broker's answer, or after its error. Such a send cannot follow the commit. */
+function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous }: Send): boolean {
+  const goesOn = (each: Catch): boolean =>
+    !isLogOnly(each) &&
+    !(ts.isBlock(each.body) && alwaysFails(each.body)) &&
+    !indexOf(steps).controls.all.some((control) => isUnder(control, each));
+  if (flow.isUnawaited || isSynchronous) return false;
+  if (catchesAround(step).some(goesOn)) return true;
+  const uses = flow.reader === null ? null : findResultUses(code, step, block !== null);
+  return uses !== null && uses.ids.length + uses.needs.length > 0;
 }
 
 /** True if no code needs the broker's answer, or counts on the message being there. */

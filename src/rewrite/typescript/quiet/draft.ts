@@ -61,8 +61,12 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
       (site) => site !== null && !span.statements.some((each) => isWithin(site.span, rangeOf(each))),
     );
   const isInOuterTransaction = findings.some(({ writes }) => writes.some(isOuter));
-  const sends = planSends(state, isInOuterTransaction);
   const hasWrites = findings.some(({ writes }) => writes.length > 0);
+  const together = planSends(state, isInOuterTransaction, true);
+  // A call before which no commit fits would overtake a deferred send.
+  const isOvertaken =
+    together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false).stuck.length > 0;
+  const sends = isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
   if ('list' in span) checkMovable(span, moved);
   const planFor = (own: ScopeState, notice: ExternalStep | null): Draft => {
     const commits = planCommits(own, sends, hasWrites);

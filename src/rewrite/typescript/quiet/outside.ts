@@ -11,7 +11,7 @@ import type { Change } from '../rules/state-sites.js';
 import { meetingOf } from '../trace/branches.js';
 import { effectsOf, isOnOwnData } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { framesOf } from '../trace/step-index.js';
+import { framesOf, indexOf } from '../trace/step-index.js';
 import {
   isPublish,
   isQuery,
@@ -104,13 +104,27 @@ function isReleasedScope({ kind, fn, site, parent }: Frame): boolean {
  * False for a read of a cache, which is over before the run time commits, and for a call on the function's own data, such as
  * `order.addLine(line)` on an object whose class is not known.
  */
-export function isObservable({ code }: PlanState, step: Step): step is ExternalStep {
+export function isObservable(state: PlanState, step: Step): step is ExternalStep {
+  const { code } = state;
   if (step.kind !== 'external') return false;
   if (added.has(step)) return true;
   const effects = effectsOf(code, step);
   const readsCache = step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
   const isLocal = isOnOwnData(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
-  return !readsCache && !isLocal;
+  return readsCache ? guardsEviction(state, step) : !isLocal;
+}
+
+/** In `if (await cache.has(key)) await cache.del(key)`, another request could fill in the old row between the read and the commit. */
+function guardsEviction({ code, steps }: PlanState, read: ExternalStep): boolean {
+  const { node, frame } = read;
+  const rest = node.getSourceFile().text.slice(node.end, frame.fn.end);
+  const receiver = /^(.+?)\.\w+\(/.exec(node.getText())?.[1];
+  return (
+    ['del', 'delete', 'unlink'].some((method) => rest.includes(`${receiver ?? ''}.${method}(`)) ||
+    indexOf(steps)
+      .externals.after(read)
+      .some((each) => effectsOf(code, each).includes('cache-clear'))
+  );
 }
 
 /** `release()` and `lock.unlock()` are calls on local variables too. */

@@ -70,6 +70,7 @@ function findGaps(
   const { steps } = state;
   const { step } = send;
   // The run time finds a caller's transaction only by a query in it.
+  if (send.isPhantom) return [step];
   if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
   if (send.lostWork !== null) return [send.lostWork];
@@ -79,7 +80,9 @@ function findGaps(
     const between = writes.filter(
       (write) =>
         precedes(steps, write, step) &&
-        (isSameRound ? precedes(steps, barrier, write) : loop !== undefined && isInLoop(write, loop)),
+        (isSameRound
+          ? write === barrier || precedes(steps, barrier, write)
+          : loop !== undefined && isInLoop(write, loop)),
     );
     // A transaction of the code's own is a barrier only for the writes before it.
     const isOpener = isQuery(barrier) && between.length > 0;
@@ -89,7 +92,7 @@ function findGaps(
     );
   };
   const earlierSends = sends
-    .filter((each) => !each.isDeferred && findCommitBetween(state, sends, each, send) !== null)
+    .filter((each) => findCommitBetween(state, sends, each, send) !== null)
     .map((each) => levelsOf(each.step).at(-1) ?? each.step);
   return [...barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isMended(barrier)), ...earlierSends];
 }

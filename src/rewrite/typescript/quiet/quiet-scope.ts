@@ -19,8 +19,9 @@ import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { Code } from '../trace/code.js';
 import { anchorsOf } from '../trace/span.js';
-import { describe } from '../trace/trace.js';
+import { describe, levelsOf, type Level } from '../trace/trace.js';
 import { writeScope } from './capture.js';
+import type { Draft } from './draft.js';
 import { chooseParts, isEarlier, type Part } from './spans.js';
 import { findCatchWithEffects } from './withdraw.js';
 
@@ -45,7 +46,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   if (!findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding))))
     return askForOrder(inOneTransaction(), findings, context);
   const id = questionId('gap', handler.file, handler.name);
-  // The id without a handler answers for all of them.
+  // In the configuration, the id without a handler answers for all of them.
   const answerId = answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
   if (answers[answerId] === 'close') return withAnswer(inOneTransaction(), answerId, 'close');
   const isClosing = ([key, value]: readonly [string, string]): boolean => CLOSING.test(`${kindOf(key)}=${value}`);
@@ -98,9 +99,12 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
   if (parts.length === 0) refuseSpan(findings, verdict);
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const worst = parts.filter((part) => part.protection === protection);
-  const calls = [...new Set(worst.flatMap(({ draft }) => draft.coverage.gaps.map(({ node }) => describe(node))))];
+  const gaps = worst.flatMap(({ draft }) => draft.coverage.gaps.map((gap) => ({ gap, cause: causeOf(draft, gap) })));
+  const calls = [...new Set(gaps.flatMap(({ gap, cause }) => (cause === null ? describe(gap.node) : [])))];
   const obstacle = worst.find((part) => part.obstacle !== null)?.obstacle ?? null;
-  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, obstacle));
+  const cause =
+    gaps.find((each) => each.cause !== null)?.cause ?? (obstacle && `The write has to commit by itself. ${obstacle}`);
+  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, cause));
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
@@ -108,13 +112,22 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
     if (checked !== null && code.context.service.database === 'mongodb' && state.span.isInTransaction !== true)
       checkReplicaSet(checked.state);
     checkCallers(state);
-    return { state, span: part.draft.span, onError: null, ...writeScope(state, part.draft, part.protection) };
+    return { state, span: part.draft.span, onError: null, ...writeScope(state, part) };
   });
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   for (const note of verdict.reasons.length > 0 ? [] : bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const [start = fn] = worst.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
-  const place = protection === 'gap' ? (calls[0] ?? `the code before ${describe(start)}`) : describe(start);
+  const place = protection === 'gap' ? (calls[0] ?? 'the time between the write and its publish') : describe(start);
   return finishScopes({ code, findings, verdict, edits }, scopes, describeProtection(protection, place), protection);
+}
+
+/** Explains a gap that is a send, and no outside call. */
+function causeOf({ sends }: Draft, gap: Level): string | null {
+  const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
+  if (send === undefined || send.lostWork !== null) return null;
+  if (send.isPhantom || send.isInTransaction)
+    return `${describe(gap.node)} has to be sent inside your transaction, as today: ${send.isPhantom ? "the code goes on with the broker's answer or error" : 'it precedes every query of the scope'}.`;
+  return `${describe(gap.node)} has to be sent before the next message is stored, because the code can tell its result or its error.`;
 }
 
 /** A scope that holds no write has only these refusals left: its code cannot move, or may never reach its publish. */

@@ -17,7 +17,7 @@ import {
 import { useOf } from '../trace/uses.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
-import { mayPrecede, precedes, runsWith } from './order.js';
+import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { hasEffect, type Send } from './sends.js';
 
 /** Returns how the run time has to treat the error, or null if the code could tell the difference. */
@@ -48,6 +48,8 @@ export function routeError(
     precedes(state.steps, step, other.step) &&
     runsWith(other.step, step);
   if (innermost === undefined || sends.some(isThrownInTime)) return { mode: 'awaited', flushAfter: null };
+  // A commit in each round would leave nothing to defer.
+  if (loopsAround(innermost).length > 0 && sends.length === 1) return null;
   const publishes = (node: ts.Node): boolean =>
     sends.some((each) => isUnder(each.step, { frame: innermost.frame, node }));
   const last = ts.isTryStatement(innermost.node) ? innermost.node.tryBlock.statements.findLast(publishes) : undefined;

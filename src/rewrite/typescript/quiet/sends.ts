@@ -31,6 +31,8 @@ export interface Send {
   readonly isScoped: boolean;
   /** It is published inside a transaction of the code's own, and follows that commit. */
   readonly isInTransaction: boolean;
+  /** It is published there too, but the code needs the broker's answer. So it is sent at once, as it was. */
+  readonly isPhantom: boolean;
   /** The client's call returns at once, so it cannot wait for the commit. */
   readonly isSynchronous: boolean;
   /** It waits for the next commit, so that later messages are stored with it. */
@@ -46,9 +48,15 @@ export interface Send {
 }
 
 /** `isInOuterTransaction`: a transaction may be open around the span. */
-export function readSend(state: ScopeState, step: PublishStep, isInOuterTransaction: boolean): Send {
+export function readSend(
+  state: ScopeState,
+  step: PublishStep,
+  isInOuterTransaction: boolean,
+  keepsPhantoms: boolean,
+): Send {
   const { code, steps } = state;
-  const isInTransaction = isInOuterTransaction || isUndoneWith(state, step, step);
+  const isUncommitted = isInOuterTransaction || isUndoneWith(state, step, step);
+  const isInTransaction = isUncommitted && !keepsPhantoms;
   const block = step.isCaptured || step.bus === callBusRewriter ? null : chooseBlock(state, step, isInTransaction);
   const statements = block === null ? [] : [...block.moved, ...block.statements];
   const isPart = (each: Step): boolean =>
@@ -76,6 +84,7 @@ export function readSend(state: ScopeState, step: PublishStep, isInOuterTransact
     mode: modeOf(flow),
     isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null),
     isInTransaction,
+    isPhantom: isUncommitted && keepsPhantoms,
     isSynchronous,
     isDeferred: false,
     isAnswered: !isSynchronous && !isColdAwait && !isInTransaction && callbackOf(step) === undefined,

@@ -1,7 +1,15 @@
 /** Finds code that may undo or repeat a handler's work when its send fails. The message must not be delivered later then. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  isAssignment,
+  isFunctionNode,
+  isInside,
+  statementOf,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -9,6 +17,7 @@ import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { calledBy } from '../trace/origins.js';
 import { isOnOwnData, isReadEffect, mainEffectOf } from '../trace/outside-effects.js';
+import { findInSources, oncePerService } from '../trace/sources.js';
 import { ancestorsOf, fileOf, isPublish, isWrite, levelsOf, rangeOf, type Level, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { alwaysFails, useOf } from '../trace/uses.js';
@@ -51,13 +60,14 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, dept
       if (hasEffects(code, each) || isRetryLoop(each)) return each.body;
       if (mayThrow(each)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back then.
-      if (tellsOutcome(each) && (writesLater || depth > 0 || isReadByCallers(code, each))) return each.body;
+      if (tellsOutcome(each) && (writesLater || depth > 0 || actsAfter(code, each) || isReadByCallers(code, each)))
+        return each.body;
       return null;
     }
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
     if (cleanUp !== undefined) return cleanUp;
     const settled = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
-    if (settled !== undefined) return writesLater ? settled : null;
+    if (settled !== undefined) return writesLater || actsAfter(code, { frame, node: settled }) ? settled : null;
     if (frame.kind === 'retry' && frame.site !== null) return frame.site;
   }
   const fn = levels.at(-1)?.frame.fn;
@@ -74,7 +84,41 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, dept
     const found = search(code, [levelAt(call)], false, depth + 1);
     if (found !== null) return found;
   }
-  return null;
+  return depth === 0 ? findErrorHandler(code, null) : null;
+}
+
+/** Returns an error middleware of Express, or an exception filter of Nest, that has effects. It may get any handler's error. */
+const findErrorHandler = oncePerService((code, _: null): ts.Node | null => {
+  const isHandler = (node: ts.Node): node is FunctionNode =>
+    isFunctionNode(node) &&
+    ((node.parameters.length === 4 && /^_?(?:e|err|error)$/.test(node.parameters[0]?.name.getText() ?? '')) ||
+      (ts.isMethodDeclaration(node) && node.name.getText() === 'catch'));
+  const found = findInSources(code, /\(\s*_?(?:e|err|error)\b[^()]*,[^()]*,[^()]*,[^()]*\)|@Catch\b/, isHandler).find(
+    (fn) =>
+      stepsOf(code, { frame: { parent: null, site: null, kind: 'root', fn }, node: fn }).some(
+        (step) => isWrite(step) || isPublish(step),
+      ),
+  );
+  return found === undefined ? null : (found.name ?? found);
+});
+
+/** Whether the rest of a function has effects. */
+function actsAfter(code: Code, { frame: { fn }, node }: Level): boolean {
+  const statements: ts.Node[] = [];
+  for (
+    let own = statementOf(node);
+    own && enclosingFunction(own.statement) === fn;
+    own = statementOf(own.statement.parent)
+  )
+    statements.push(...own.list.statements.filter((each) => each.pos >= node.end));
+  return trace(code, fn, statements).some((step) => isEffect(code, step));
+}
+
+function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): readonly Step[] {
+  return new Tracer(code, [], new Verdict({})).trace(
+    { parent: null, site: null, kind: 'root', fn, statements },
+    { isBounded: false },
+  );
 }
 
 function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
@@ -82,23 +126,19 @@ function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
   const roots = ts.isBlock(node)
     ? [{ fn: frame.fn, body: node }]
     : functions.map((fn) => ({ fn, body: fn.body ?? fn }));
-  return roots.flatMap(({ fn, body }) =>
-    new Tracer(code, [], new Verdict({})).trace(
-      { parent: null, site: null, kind: 'root', fn, statements: [body] },
-      { isBounded: false },
-    ),
-  );
+  return roots.flatMap(({ fn, body }) => trace(code, fn, [body]));
+}
+
+function hasEffects(code: Code, each: Catch): boolean {
+  return !isLogOnly(each) && stepsOf(code, { frame: each.frame, node: each.body }).some((step) => isEffect(code, step));
 }
 
 /** Logging, reporting, closing a client and answering with the error do not count. */
-function hasEffects(code: Code, each: Catch): boolean {
-  if (isLogOnly(each)) return false;
-  return stepsOf(code, { frame: each.frame, node: each.body }).some((step) => {
-    if (step.kind !== 'external') return isWrite(step) || isPublish(step);
-    if (step.role === 'answer') return /\b(?:nack|nak|abandonMessage)\(/.test(step.node.getText());
-    if (step.role === 'broker' || isReadEffect(mainEffectOf(code, step))) return false;
-    return !isOnOwnData(code, step) && !isThrown(step.node);
-  });
+function isEffect(code: Code, step: Step): boolean {
+  if (step.kind !== 'external') return isWrite(step) || isPublish(step);
+  if (step.role === 'answer') return /\b(?:nack|nak|abandonMessage)\(/.test(step.node.getText());
+  if (step.role === 'broker' || isReadEffect(mainEffectOf(code, step))) return false;
+  return !isOnOwnData(code, step) && !isThrown(step.node);
 }
 
 /** `throw toHttpError(error)` */

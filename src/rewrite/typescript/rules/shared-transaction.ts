@@ -349,13 +349,19 @@ const findTimedTables = oncePerService(({ context: { workspace, service } }, _: 
     ),
 );
 
-function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
-  const isTimed = ({ step, table }: RowChange): boolean =>
+/** Whether two inserts would get the same time from PostgreSQL in one transaction. */
+export function wouldTie(code: Code, one: RowChange, other: RowChange): boolean {
+  const { step, table } = one;
+  if (one.kind !== 'insert' || other.kind !== 'insert' || table !== other.table) return false;
+  return (
     DATABASE_TIME.test(step.node.getText()) ||
     ((step.orm.id !== 'prisma' || /\$\w+Raw/.test(step.node.getText())) &&
-      findTimedTables(code, null).some((text) => text.includes(table)));
-  const areTied = (one: RowChange, other: RowChange): boolean =>
-    one.kind === 'insert' && other.kind === 'insert' && one.table === other.table && isTimed(one);
+      findTimedTables(code, null).some((text) => text.includes(table)))
+  );
+}
+
+function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
+  const areTied = (one: RowChange, other: RowChange): boolean => wouldTie(code, one, other);
   const ordered = findPair((one, other) => areTied(one, other) && isOrderedByTime(code.context, one.table));
   const [first, second] = ordered.length > 0 ? ordered : findPair(areTied);
   return first === undefined || second === undefined

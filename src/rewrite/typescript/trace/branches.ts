@@ -37,7 +37,10 @@ function excludes(one: Level, other: Level): boolean {
     (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
   if (around.some(isInOtherBranch)) return true;
   // An error or a jump can leave a block before its last statement.
-  const isCaught = (node: ts.Node): boolean => ts.isTryStatement(node) && !isInside(other.node, node.tryBlock);
+  const isCaught = (node: ts.Node): boolean =>
+    ts.isTryStatement(node) &&
+    !isInside(other.node, node.tryBlock) &&
+    (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
   return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && leaves(node, other.node));
 }
 
