@@ -94,6 +94,12 @@ const cases = {
     "defer: ['lent']",
     1,
   ],
+  tryAfterSynchronousSend: [
+    `channel.sendToQueue('lent', Buffer.from(id));\n  try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`,
+    'gap',
+    '',
+    1,
+  ],
   outcomeIsChecked: [
     "const isSent = await queue.add('lent', { id }).then(() => true, () => false);\n  if (!isSent) await axios.post('/lent');",
     'all-writes',

@@ -10,6 +10,7 @@ import {
   isUnder,
   levelsOf,
   nodeIn,
+  type Frame,
   type Level,
   type PublishStep,
   type Step,
@@ -20,13 +21,15 @@ import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { hasEffect, type Send } from './sends.js';
 
+type Route = Pick<Send, 'mode' | 'flushAfter'>;
+
 /** Returns how the run time has to treat the error, or null if the code could tell the difference. */
 export function routeError(
   state: ScopeState,
   sends: readonly Send[],
   send: Send,
   deferred: readonly Send[],
-): Pick<Send, 'mode' | 'flushAfter'> | null {
+): Route | null {
   const { step, flow } = send;
   const catches = catchesOf(state, step);
   const [innermost] = catches;
@@ -39,7 +42,7 @@ export function routeError(
     return flow.swallowers.every(isIgnoredOutcome) ? logged : null;
   if (!deferred.includes(send))
     return innermost === undefined
-      ? logged
+      ? (flushBeforeCatch(state, sends, send) ?? logged)
       : flushAfter(state, innermost, statementOf(nodeIn(step, innermost.frame) ?? step.node)?.statement);
   if (!failsAlike(state, sends, send, catches, deferred)) return null;
   const isThrownInTime = (other: Send): boolean =>
@@ -76,12 +79,31 @@ function catchesOf(state: ScopeState, step: Step): readonly Catch[] {
 }
 
 /** A commit after a statement throws the errors of its sends inside the `try`. */
-function flushAfter(
-  state: ScopeState,
-  { frame, node: host }: Catch,
-  node: ts.Node | undefined,
-): Pick<Send, 'mode' | 'flushAfter'> | null {
-  if (node === undefined || !ts.isTryStatement(host) || !canCommitAt(state, { frame, node })) return null;
+function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.Node | undefined): Route | null {
+  return ts.isTryStatement(host) ? flushAt(state, frame, node) : null;
+}
+
+/** Nothing catches the error of this send, so it must be thrown before the code enters a `try`. */
+function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: Send): Route | null {
+  const catchesIt = (other: Step): boolean => {
+    const [innermost] = catchesOf(state, other);
+    if (innermost === undefined || sends.some(({ parts }) => parts.has(other))) return false;
+    const send = sends.find((each) => each.step === other);
+    return send === undefined ? hasEffect(state, other) : !(send.isSynchronous && isLogOnly(innermost));
+  };
+  const later = state.steps.find((other) => mayPrecede(state.steps, step, other) && catchesIt(other));
+  if (later === undefined) return null;
+  const [route = null] = levelsOf(step)
+    .toReversed()
+    .flatMap(({ frame, node }) => {
+      const statement = statementOf(node)?.statement;
+      return (statement && !isUnder(later, { frame, node: statement }) && flushAt(state, frame, statement)) || [];
+    });
+  return route;
+}
+
+function flushAt(state: ScopeState, frame: Frame, node: ts.Node | undefined): Route | null {
+  if (node === undefined || !canCommitAt(state, { frame, node })) return null;
   const leaves = (each: ts.Node): boolean =>
     enclosingFunction(each) === frame.fn && (ts.isReturnStatement(each) || ts.isThrowStatement(each));
   return findIn(node, leaves) === undefined ? { mode: 'awaited', flushAfter: { frame, node } } : null;
