@@ -37,7 +37,10 @@ function outline(shop: Shop): string {
   const [, body = ''] = /function run\(.*\n\s*\{([^]*?)\n {4}\}\n/.exec(shop.read('Subject')) ?? [];
   const parts = /quiet\(([^)]*)\)|\}(?:,\s*)?\);|->(flush|insert|dispatch|request|commitSoFar|both|release)\(/g;
   return [...body.matchAll(parts)]
-    .map(([, options, call]) => call ?? (options === undefined ? ']' : `${options.replace(/: true|::class|\s/g, '')}[`))
+    .map(
+      ([, options, call]) =>
+        call ?? (options === undefined ? ']' : `${options.replace(/(?:, )?protection: .*|: true|::class|\s/g, '')}[`),
+    )
     .join(' ');
 }
 
@@ -86,13 +89,21 @@ describe('the default rewrite', () => {
   it.each([
     ['gap', `${FLUSH} ${HTTP} ${SEND}`],
     ['last-write', `${FLUSH} ${HTTP} ${FLUSH} ${SEND} ${INSERT}`],
-  ])('with the protection %s goes to outbox-only and back', async (_, body) => {
+  ])('with the protection %s goes to outbox-only and back', async (protection, body) => {
     const shop = subject(body);
     const original = shop.files();
     await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
 
+    const states = () => {
+      const { findings, safe } = inputOf(shop).analysis.result;
+      return [...findings, ...safe]
+        .filter(({ handler }) => handler?.name === 'Subject.run')
+        .map((each) => `${each.stage ?? 'safe'} ${each.protection}`);
+    };
+    expect(states()).toEqual([`dual-publish ${protection}`]);
+
     expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
-    expect(shop.read('Subject')).toContain('->quiet()->storeOnly(');
+    expect(states()).toEqual([protection === 'gap' ? 'outbox-only gap' : 'safe last-write']);
     shop.undo('Subject.run', 'outbox-only');
     shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(original);

@@ -80,6 +80,7 @@ class Outbox implements OutboxInterface
      * @param bool           $inTransaction a caller may have a transaction open, for whose commit the messages wait
      * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
      * @param bool           $hold          false commits each write at once, for work that others observe
+     * @param string         $protection    what a crash can leave, for scans: 'all-writes', 'last-write' or 'gap'
      */
     public function quiet(
         bool $together = false,
@@ -87,6 +88,7 @@ class Outbox implements OutboxInterface
         bool $inTransaction = false,
         bool $withdraw = false,
         bool $hold = true,
+        string $protection = 'all-writes',
     ): QuietScope {
         $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
             $scope = $this->scope($messageClasses, $alsoSends, false);

@@ -1,3 +1,4 @@
+import type { Protection } from '../../core/outcome.js';
 import type { Database } from '../../adapters/adapter.js';
 import type {
   FunctionRef,
@@ -146,6 +147,8 @@ export interface StoreEffect extends At {
   readonly transaction: TransactionRef;
   /** A scope stores it and also lets the publish go on. */
   readonly isAlsoSent?: boolean;
+  /** What the quiet scope that stores it states. */
+  readonly protection?: Protection | undefined;
 }
 
 /** What a scope of the generated PHP code stores of the messages that are sent inside it. All others wait for its commit. */
@@ -156,8 +159,8 @@ export interface Capture {
   readonly classes: readonly string[] | 'all' | 'call';
   /** A deferred message for the same database joins its transaction. */
   readonly joinsDeferred?: boolean;
-  /** The scope may begin after the writes that its messages announce. */
-  readonly isQuiet?: boolean;
+  /** Set for a quiet scope, which may begin after the writes that its messages announce. */
+  readonly protection?: Protection | undefined;
 }
 
 /** Code that the analysis could not look into, as the two parts of a hint. */

@@ -1,6 +1,6 @@
 import type { WriteOrder } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
-import type { CallNode, PublishEffect, Transaction, WriteEffect } from './effects.js';
+import type { CallNode, Capture, PublishEffect, Transaction, WriteEffect } from './effects.js';
 
 /** An effect with the call stack through which an entry reaches it. */
 export interface Occurrence<E> {
@@ -15,8 +15,8 @@ export interface Occurrence<E> {
   readonly during?: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around it go over. */
   readonly rows?: readonly string[];
-  /** Of a publish that a quiet scope stores: the scope stands for the writes outside it too. */
-  readonly isQuiet?: boolean;
+  /** The quiet scope that stores a publish. It stands for the writes outside it too. */
+  readonly quiet?: Capture | undefined;
   /** Of a publish that a scope holds back until this transaction is committed. `isStored`: the scope also stores it there. */
   readonly waitsFor?: { readonly transaction: Transaction; readonly commit: Commit; readonly isStored: boolean };
 }

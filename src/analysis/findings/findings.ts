@@ -242,8 +242,9 @@ function toFinding(
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
   const stage =
     (isLost && isStored(entry.walk, publish, decisive)) || pairs.every((pair) => pair.isStored === true)
-      ? ('dual-publish' as const)
+      ? (publish.quiet?.stage ?? 'dual-publish')
       : ('legacy' as const);
+  const protection = stage === 'legacy' ? undefined : publish.quiet?.protection;
   const calls = publish.stack.slice(depth);
   const isGuess =
     [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) ||
@@ -258,6 +259,7 @@ function toFinding(
     publish: out,
     writes,
     stage,
+    ...(protection && { protection }),
     severity:
       stage === 'legacy' &&
       !byName &&
@@ -266,7 +268,7 @@ function toFinding(
         : 'warning',
     confidence: byName ? 'low' : isGuess ? 'medium' : 'high',
     witness: witnessOf(handler, shownOf(decisive, isLost), depth, source).map((step) =>
-      stage === 'dual-publish' && step.role === 'crash'
+      stage === 'dual-publish' && protection !== 'gap' && step.role === 'crash'
         ? { ...step, text: 'a crash here loses nothing: the event is in the outbox' }
         : step,
     ),

@@ -192,6 +192,7 @@ function addStores(entry: EntryWalk, safe: Map<string, SafePublish>, joined: Rea
       destination: effect.type,
       handler,
       span: effect.span,
+      ...(effect.protection && { protection: effect.protection }),
     });
   }
 }

@@ -46,8 +46,8 @@ export interface Captured {
   readonly end: Commit;
   readonly store: Omit<Occurrence<StoreEffect>, 'transaction'> | null;
   readonly isSent: boolean;
-  /** A quiet scope stores it. */
-  readonly isQuiet?: boolean;
+  /** The quiet scope that stores it. */
+  readonly quiet?: Capture | undefined;
 }
 
 /** Returns null for a publish that the scopes do not see: one on a broker's own client, unless it goes through a port. */
@@ -61,7 +61,8 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
     : captures.findLast(({ stage, classes }) => stage !== null && (isOfPort || listsAll(classes, effect)));
   if (scope === undefined) return effect.joins === undefined ? { end: outermost.end, store: null, isSent: true } : null;
   const { span, line } = stack[scope.depth] ?? effect;
-  const isSent = scope.stage === 'dual-publish';
+  // A gap can lose the event at either stage, so its publish stays a finding.
+  const isSent = scope.stage === 'dual-publish' || scope.protection === 'gap';
   const store: StoreEffect = {
     kind: 'store',
     span,
@@ -71,12 +72,13 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
     type: isOfCall ? CLIENT_CALL : effect.destination,
     transaction: { kind: 'connection' },
     isAlsoSent: isSent,
+    protection: scope.protection,
   };
   return {
     end: outermost.end,
     store: { effect: store, stack: stack.slice(0, scope.depth) },
     isSent,
-    isQuiet: scope.isQuiet === true,
+    quiet: scope.protection && scope,
   };
 }
 

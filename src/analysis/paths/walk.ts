@@ -354,7 +354,8 @@ class Walker {
           commit: publish.waitsFor.commit,
           isStored: publish.waitsFor.isStored,
         });
-      else this.join({ write: occurrence, publish, order: 'after', commit: null, isStored: publish.isQuiet === true });
+      else
+        this.join({ write: occurrence, publish, order: 'after', commit: null, isStored: publish.quiet !== undefined });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'publish') this.unclear.add(doubt);
     const status =
@@ -396,7 +397,7 @@ class Walker {
     const occurrence = {
       effect,
       waitsFor,
-      isQuiet: captured?.isQuiet === true,
+      quiet: captured?.quiet,
       stack: context.stack,
       transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context),
       rows: context.rows.length === 0 ? undefined : context.rows,
@@ -427,7 +428,7 @@ class Walker {
           publish: occurrence,
           order: status.kind,
           commit: status.kind === 'committed' ? status.by : null,
-          isStored: occurrence.isQuiet,
+          isStored: occurrence.quiet !== undefined,
         });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'write') this.doubted.set(occurrence, doubt);

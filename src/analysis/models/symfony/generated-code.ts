@@ -1,3 +1,4 @@
+import type { Protection } from '../../../core/outcome.js';
 import { shortName } from '../../../ir/php.js';
 import type { Capture, Node } from '../../domain/effects.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
@@ -15,8 +16,8 @@ import { siteOf, toTransaction } from './effects.js';
 import { openEnvelopes, wrap } from './envelopes.js';
 import { messageClassesOf } from './routing.js';
 
-/** Where the calls of `quiet` begin. The call of a scope on its result begins there too. */
-const quietStartsOf = modelState(() => new Set<string>());
+/** The protection of each call of `quiet`, by where it begins. The call of a scope on its result begins there too. */
+const protectionsOf = modelState(() => new Map<string, Protection>());
 
 function startOf(frame: Frame, call: Call): string {
   const { file, start } = siteOf(frame, call).span;
@@ -25,7 +26,10 @@ function startOf(frame: Frame, call: Call): string {
 
 /** Evaluates `$outbox->quiet()`, whose result has the scopes of the outbox. */
 export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
-  quietStartsOf(state).add(startOf(frame, call));
+  const stated = (['gap', 'last-write'] as const).find((name) =>
+    call.args.some((each) => each.kind === 'string' && each.value === name),
+  );
+  protectionsOf(state).set(startOf(frame, call), stated ?? 'all-writes');
   return outbox;
 }
 
@@ -39,7 +43,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
     case 'storeOnly': {
       const classes = itemsAmong([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
       const stage = call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish';
-      const capture: Capture = { stage, classes, isQuiet: quietStartsOf(state).has(startOf(frame, call)) };
+      const capture: Capture = { stage, classes, protection: protectionsOf(state).get(startOf(frame, call)) };
       return runScope(state, frame, { work: second, capture, before: [] }, call);
     }
     case 'handleOnce': {

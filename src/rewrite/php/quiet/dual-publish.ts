@@ -1,5 +1,5 @@
 import type { Edit } from '../../../core/edit.js';
-import type { CodemodResult } from '../../../core/outcome.js';
+import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { gapQuestion } from '../../engine/questions/protection.js';
 import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../rules/callers.js';
@@ -60,17 +60,24 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
 
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
-  const scopes = regions.map((region) => {
+  const planned = regions.map((region) => {
     const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
-    const commits = planCommits(survey, region, { spans, barriers, captures });
-    const scope = checkQuietScope(survey, handler, commits, calls);
-    const points = commits.statements.map((statement) => ({ statement, side: 'before' as const }));
+    return { region, captures, commits: planCommits(survey, region, { spans, barriers, captures }) };
+  });
+  const commits = planned.map((each) => each.commits);
+  const reached = withUntracedWrites(survey, handler, spans, findProtection(survey, commits, barriers));
+  const { protection, places } = reached;
+  const scopes = planned.map(({ region, captures, commits: own }) => {
+    const scope = checkQuietScope(survey, handler, own, calls);
+    const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
     const edits = [
-      ...wrapRegion(region, captures, [renderWrapper(scope, method, injector.use('Outbox'), imports)]),
+      ...wrapRegion(region, captures, [
+        renderWrapper({ ...scope, protection }, method, injector.use('Outbox'), imports),
+      ]),
       ...insertCommits(region, points, injector),
       ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
     ];
-    return { ...scope, commits, edits };
+    return { ...scope, commits: own, edits };
   });
   const home = { name: classAround(handler)?.name, injector, imports };
   const edits: readonly Edit[] = [
@@ -78,9 +85,6 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
     ...scopes.flatMap((scope) => scope.edits),
     ...rewriteClientCalls(plan, calls.clientCalls, home),
   ];
-  const commits = scopes.map((scope) => scope.commits);
-  const reached = withUntracedWrites(survey, handler, spans, findProtection(survey, commits, barriers));
-  const { protection, places } = reached;
   if (protection === 'gap' && method === 'dualPublish') askAboutGap(survey, commits, reached);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   if (verdict.reasons.length === 0) requireQuietScope(plan);
@@ -184,7 +188,12 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   };
 }
 
-function renderWrapper(scope: QuietScope, method: ScopeMethod, outbox: string, imports: Imports): Wrapper {
+function renderWrapper(
+  scope: QuietScope & { readonly protection: Protection },
+  method: ScopeMethod,
+  outbox: string,
+  imports: Imports,
+): Wrapper {
   const listOf = (names: readonly string[]): string =>
     `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
   const options = [
@@ -193,6 +202,7 @@ function renderWrapper(scope: QuietScope, method: ScopeMethod, outbox: string, i
     ...(scope.isInTransaction ? ['inTransaction: true'] : []),
     ...(scope.withdraws ? ['withdraw: true'] : []),
     ...(scope.holds ? [] : ['hold: false']),
+    ...(scope.protection === 'all-writes' ? [] : [`protection: '${scope.protection}'`]),
   ];
   const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
   return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
