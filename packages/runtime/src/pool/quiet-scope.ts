@@ -234,7 +234,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (rows.length > 0)
       void outside(() => this.outer.run(outer, (handle) => insertRows(handle, rows)).catch(onFailure));
     const afterCommit = async (): Promise<void> => {
-      if (stored !== null) this.sends.add([this.isOpen ? message : logged(message)], stored);
+      if (stored !== null) this.sends.add([logged(message)], stored);
       await this.sends.made;
     };
     outer.follow({ afterCommit });
@@ -344,7 +344,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       throw error;
     } finally {
       this.own = null;
-      this.waiting.push(...own.messages.map((each) => (this.isOpen ? each : logged(each))));
+      this.waiting.push(...own.messages.map(logged));
       if (!this.isOpen) await this.commit(null);
     }
   }
@@ -364,7 +364,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     };
     if (stored !== null) await this.outer.run(own.outer, (handle) => insertRows(handle, rows)).catch(onFailure);
     await shared.commit();
-    this.sends.add(own.messages.splice(0), stored);
+    this.sends.add(own.messages.splice(0).map(logged), stored);
   }
 
   async commitSoFar(): Promise<void> {
@@ -391,7 +391,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 }
 
-/** Nobody is left to get the error of a send that follows the scope's end. */
+/** For a send that follows the code's own commit. The code would take its error for a rollback. */
 function logged(message: QuietMessage): QuietMessage {
   return message.mode === 'awaited' ? { ...message, mode: 'caught' } : message;
 }
