@@ -34,7 +34,11 @@ function isInTransaction({ program, hasTransactions }: Runs, step: string): bool
 /** Returns the runs of the old handler of which the rewritten one has to match one. A phantom that fails has committed by then. */
 function expectedOf(runs: Runs): readonly Outcome[] {
   const failed = failedSend(runs);
-  return failed !== null && isInTransaction(runs, failed) ? [runs.old, runs.undisturbed] : [runs.old];
+  if (failed === null || !isInTransaction(runs, failed)) return [runs.old];
+  const withSameRows = [runs.old, runs.undisturbed].filter(({ items }) =>
+    isDeepStrictEqual(items, runs.rewritten.items),
+  );
+  return withSameRows.length > 0 ? withSameRows : [runs.old];
 }
 
 function differs(view: (outcome: Outcome, runs: Runs) => unknown): (runs: Runs) => boolean {

@@ -58,7 +58,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       'sends at once',
       'hand',
       inTransaction,
-      /run: \(onSent\) => settle\(.*\)/,
+      /run: \(onSent\) => settle\(bus, .*\)/,
       'run: ((sent) => () => sent)(send(args))',
       'sent-before-commit',
     ],

@@ -105,7 +105,7 @@ function checkSend(state: ScopeState, send: Send): void {
   checkCallback(state, step);
   askAboutResponse(state, step);
   verdict.notes.add(
-    `${describe(step.call)} is inside a transaction, and its message now follows the commit. A failed send no longer rolls that transaction back: the message stays in the outbox.`,
+    `${describe(step.call)} is inside a transaction, and its message now follows the commit. A failed send no longer rolls that transaction back: it is logged, and the message stays in the outbox.`,
   );
 }
 

@@ -74,6 +74,9 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
     isSameRound ? flush.node === later.flushAfter?.node : loop !== undefined && isUnder(loop, flush);
   if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
   if (earlier.isDeferred) return null;
+  // In callback style, no `await` shows that a publish waits for an earlier one.
+  const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
+  if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
   const waits = (pause: Step): boolean =>
     !earlier.isSynchronous ||
