@@ -83,7 +83,7 @@ function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.No
   return ts.isTryStatement(host) ? flushAt(state, frame, node) : null;
 }
 
-/** Nothing catches the error of this send, so it must be thrown before the code enters a `try`. */
+/** Nothing catches the error of this send, so it must be thrown before the code enters a `try`, or changes what outlasts the scope. */
 function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: Send): Route | null {
   const catchesIt = (other: Step): boolean => {
     const [innermost] = catchesOf(state, other);
@@ -92,12 +92,14 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
     return send === undefined ? hasEffect(state, other) : !(send.isSynchronous && isLogOnly(innermost));
   };
   const later = state.steps.find((other) => mayPrecede(state.steps, step, other) && catchesIt(other));
-  if (later === undefined) return null;
+  if (later === undefined && !changesOuterState(state, step)) return null;
   const [route = null] = levelsOf(step)
     .toReversed()
     .flatMap(({ frame, node }) => {
       const statement = statementOf(node)?.statement;
-      return (statement && !isUnder(later, { frame, node: statement }) && flushAt(state, frame, statement)) || [];
+      return (
+        (statement && !(later && isUnder(later, { frame, node: statement })) && flushAt(state, frame, statement)) || []
+      );
     });
   return route;
 }
@@ -182,7 +184,7 @@ function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
       const isLater = each.pos >= node.end || (isInside(each, loop) && !isInside(node, each));
       if (target === undefined || !isLater) return false;
       const variable = findVariable(each, /^[\w$]*/.exec(target)?.[0] ?? '');
-      if (variable === null || (ts.isParameter(variable) && target.includes('.'))) return true;
+      if (variable === null || (ts.isParameter(variable) && (target.includes('.') || target === pushed))) return true;
       if (roots.some((root) => isInside(variable, root))) return false;
       return (
         enclosingFunction(variable) !== span.fn || ts.findAncestor(span.statements[0], ts.isTryStatement) !== undefined
