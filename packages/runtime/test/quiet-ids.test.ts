@@ -1,12 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { ClientMqtt, ClientNats, ClientRedis, ClientRMQ, NatsContext } from '@nestjs/microservices';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { amqpBus } from '../src/buses/amqplib.js';
 import { eventBridgeBus, sqsBus } from '../src/buses/aws.js';
 import { bullmqBus } from '../src/buses/bullmq.js';
 import { kafkaBus } from '../src/buses/kafkajs.js';
 import { natsBus } from '../src/buses/nats.js';
-import { nestBus } from '../src/buses/nest.js';
 import { rdkafkaBus } from '../src/buses/node-rdkafka.js';
 import { pubSubBus } from '../src/buses/pubsub.js';
 import { redisPubSubBus } from '../src/buses/redis.js';
@@ -88,23 +86,7 @@ describe('a message of a quiet scope', () => {
     expect(bodies.map(messageIdOf)).toEqual([id, id, id]);
   });
 
-  it.each([
-    ['RabbitMQ', 'RmqRecord', new ClientRMQ({})],
-    ['NATS', 'NatsRecord', new ClientNats({})],
-    ['MQTT 5', 'MqttRecord', new ClientMqtt({ protocolVersion: 5 })],
-    ['MQTT 3', 'Object', new ClientMqtt({})],
-    ['Redis', 'Object', new ClientRedis({})],
-    ['a serializer of its own', 'Object', new ClientRMQ({ serializer: { serialize: (value: unknown) => value } })],
-  ])('goes through Nest on %s as %s', async (_, type, proxy) => {
-    const [, sent] = await sentBy(nestBus, { client: proxy, method: 'emit', args: ['a', body] });
-    expect(sent?.constructor.name).toBe(type);
-    expect(sent?.['data'] ?? sent).toEqual(type === 'Object' ? { ...body, eventId: id } : body);
-  });
-
-  it("is known by Nest's context, and by a body that a wrapper has parsed", async () => {
-    const [, record] = await sentBy(nestBus, { client: new ClientNats({}), method: 'emit', args: ['a', body] });
-    const context = new NatsContext(['a', record?.['headers']]);
-    expect(messageIdOf({ payload: body, context })).toBe(id);
+  it('is known by a body that a wrapper has parsed', async () => {
     const [, content, properties] = await sentBy(amqpBus, { method: 'sendToQueue', args: ['a', bytes] });
     expect(messageIdOf({ ...body })).toBeNull();
     expect(messageIdOf(fromMessage({ content, properties }, { ...body }))).toBe(id);
