@@ -5,13 +5,13 @@ import { createHash } from 'crypto';
  * spacing and the order of keys, and some clients parse a body before the subscriber gets it.
  */
 export function hashBody(body: unknown): string {
-  const hash = createHash('sha256');
-  if (typeof body !== 'string' && !(body instanceof Uint8Array)) hash.update(toSortedJson(body));
-  else {
-    const value = parse(typeof body === 'string' ? body : Buffer.from(body).toString());
-    hash.update(value === undefined ? (body as string) : toSortedJson(value));
-  }
-  return hash.digest('hex').slice(0, 16);
+  const content = typeof body === 'string' || body instanceof Uint8Array ? toContent(body) : toSortedJson(body);
+  return createHash('sha256').update(content).digest('hex').slice(0, 16);
+}
+
+function toContent(body: string | Uint8Array): string | Uint8Array {
+  const value = parse(typeof body === 'string' ? body : Buffer.from(body).toString());
+  return value === undefined ? body : toSortedJson(value);
 }
 
 function parse(text: string): unknown {

@@ -16,7 +16,7 @@ export class PendingCall implements LateCall {
   toPromise(settle: (result: unknown) => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const wait = async (result: unknown): Promise<unknown> => await settle(result);
-      const fail = (error: unknown): Promise<void> => this.withdraw().then(() => reject(error));
+      const fail = (error: unknown): Promise<void> => this.withdraw().then(() => reject(error as Error));
       this.listen((result): void => void wait(result).then(resolve, fail), reject);
     });
   }

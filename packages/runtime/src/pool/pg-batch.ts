@@ -23,7 +23,7 @@ export function sendBatch(client: { query(query: object): unknown }, statements:
     const batch = {
       text: statements.map(({ text }) => text).join('; '),
       // pg and tracers replace this callback with one of their own.
-      callback: (error: unknown): void => (error === null ? resolve(answer) : reject(error)),
+      callback: (error: Error | null): void => (error === null ? resolve(answer) : reject(error)),
       submit(protocol: Protocol): void {
         protocol.stream.cork?.();
         for (const { text, values } of statements) {
@@ -36,7 +36,7 @@ export function sendBatch(client: { query(query: object): unknown }, statements:
       },
       handleCommandComplete: ({ text }: { readonly text: string }): void => void (answer = text),
       handleDataRow: ignore,
-      handleError: (error: unknown): void => batch.callback(error),
+      handleError: (error: Error): void => batch.callback(error),
       handleReadyForQuery: (): void => batch.callback(null),
     };
     client.query(batch);
