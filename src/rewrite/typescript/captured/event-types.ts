@@ -2,15 +2,16 @@ import { findEventName, type Finding } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment } from '../../../editing/ast.js';
+import { wordsOf } from '../../../generate/code/route-file.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import type { ArgumentPath } from '../stacks/seams.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { fieldOf, followFurther, toPatterns } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
 import { follow, injectionsOf, propertyOf, type Bound } from '../trace/constants.js';
-import { endsOf } from '../trace/origins.js';
+import { baseCallOf, makersOf } from '../trace/makers.js';
 import { callName } from '../trace/package-publish.js';
-import { levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
+import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
 
 /** A message type that a publish can have, and the patterns of its destinations. */
 export interface PublishedEvent {
@@ -20,7 +21,7 @@ export interface PublishedEvent {
 }
 
 /** Returns the events that a publish can have, under the names that the source gives them. */
-export function eventsOf({ code, findings, subject }: PlanState, step: PublishStep): readonly PublishedEvent[] {
+export function eventsOf({ code, findings, subject, steps }: PlanState, step: PublishStep): readonly PublishedEvent[] {
   const destinations = destinationsOf(code, step);
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
   const own = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));
@@ -37,7 +38,28 @@ export function eventsOf({ code, findings, subject }: PlanState, step: PublishSt
     isFixed(names) && (found === null || isBorrowed || names.includes(found));
   if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
   if (isOneOf(destinations)) return destinations.map((type) => ({ step, type, destinations: [type] }));
-  return [{ step, type: found ?? subject.name, destinations }];
+  // The run time could not choose between two routes that allow the same destinations.
+  const hinted = found === null && steps.filter(isPublish).length === 1 ? hintOf(code, step, destinations) : null;
+  return [{ step, type: found ?? hinted ?? subject.name, destinations }];
+}
+
+const GENERIC_WORDS =
+  /^(?:queues?|topics?|exchange|channel|subject|stream|pattern|events?|destination|sender|client|name|key|url|arn|id|type|sqs|sns|kafka|aws|https?)$/;
+
+/** Names a destination that is computed: by its fixed part, or else by the setting that holds it, such as `ORDERS_QUEUE_URL`. */
+function hintOf(code: Code, step: PublishStep, [pattern = '*', other]: readonly string[]): string | null {
+  const path = step.bus.methods[step.method];
+  const given =
+    path === 'client'
+      ? clientArguments(code, { node: step.client, frame: step.frame })[0]
+      : path && argumentAt(code, step, path);
+  const node = given ? followFurther(code, given).node : undefined;
+  const setting =
+    node !== undefined && ts.isPropertyAccessExpression(node) && /env|config|settings/i.test(node.expression.getText())
+      ? node.name.text
+      : '';
+  const words = wordsOf(pattern === '*' ? setting : (pattern.split(/[/:]/).findLast((part) => /\w/.test(part)) ?? ''));
+  return other === undefined ? words.filter((word) => !GENERIC_WORDS.test(word)).join('-') || null : null;
 }
 
 function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
@@ -50,12 +72,16 @@ function destinationsOf(code: Code, step: PublishStep): readonly string[] {
   const path = bus.methods[method];
   if (path === null || path === undefined) return ['*'];
   if (path === 'client')
-    return clientsOf(code, { node: client, frame }).flatMap((each) => toPatterns(code, clientArgument(code, each)));
+    return [...new Set(clientArguments(code, { node: client, frame }).flatMap((each) => toPatterns(code, each)))];
   // The default exchange has no name: there the routing key is the queue.
   return valuesAt(code, step, path).flatMap((name) => (name === '' ? valuesAt(code, step, [path[0] + 1]) : name));
 }
 
-function valuesAt(code: Code, { call, frame }: PublishStep, [index, ...properties]: ArgumentPath): readonly string[] {
+function valuesAt(code: Code, step: PublishStep, path: ArgumentPath): readonly string[] {
+  return toPatterns(code, argumentAt(code, step, path));
+}
+
+function argumentAt(code: Code, { call, frame }: PublishStep, [index, ...properties]: ArgumentPath): Bound | null {
   const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
   const given =
     host !== undefined && ts.isCallExpression(host) && host.arguments[1]
@@ -64,10 +90,7 @@ function valuesAt(code: Code, { call, frame }: PublishStep, [index, ...propertie
   const args = given !== undefined && ts.isArrayLiteralExpression(given) ? given.elements : call.arguments;
   const node = args[index];
   const start = node === undefined || args.slice(0, index + 1).some(ts.isSpreadElement) ? null : { node, frame };
-  return toPatterns(
-    code,
-    properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), start),
-  );
+  return properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), start);
 }
 
 /** Returns each client of a table such as `queues[name]`, if the source fixes its entries. Otherwise returns the client itself. */
@@ -91,18 +114,17 @@ function clientsOf(code: Code, client: Bound): readonly Bound[] {
   return entries.map((entry) => (entry === null ? client : { node: entry, frame: table.frame }));
 }
 
-/** Returns the name that a client was made or injected with: `new Queue('mail')`, `@InjectQueue('mail')`. */
-function clientArgument(code: Code, client: Bound): Bound | null {
-  const { node } = followFurther(code, unwrapCapture(code, client));
-  const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
-  const name =
-    ts.isCallOrNewExpression(maker) && /(?:Queue|Bull|createSender)$/.test(maker.expression.getText())
-      ? maker.arguments?.[0]
-      : undefined;
-  const isOfProject =
-    ts.isCallOrNewExpression(maker) &&
-    endsOf(code, maker.expression).some((each) => ts.isClassLike(each) || ts.isFunctionLike(each));
-  return name === undefined || isOfProject ? null : { node: name, frame: null };
+/** Returns each name that a client can be made or injected with: `new Queue('mail')`, `@InjectQueue('mail')`. */
+function clientArguments(code: Code, client: Bound): readonly (Bound | null)[] {
+  return clientsOf(code, client)
+    .flatMap((each) => makersOf(code, unwrapCapture(code, each)))
+    .map(({ node }) => {
+      const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
+      const call = ts.isCallOrNewExpression(maker) ? baseCallOf(code, maker) : null;
+      return call?.first !== undefined && /(?:Queue|Bull|createSender)$/.test(call.callee.getText())
+        ? { node: call.first, frame: null }
+        : null;
+    });
 }
 
 export function unwrapCapture(code: Code, { node, frame }: Bound): Bound {

@@ -101,7 +101,7 @@ function handedDown(lineage: readonly Class[], start: ts.ParameterDeclaration): 
   return parameter;
 }
 
-function argumentFor(
+export function argumentFor(
   call: ts.CallExpression | ts.NewExpression,
   parameter: ts.ParameterDeclaration,
 ): ts.Expression | undefined {
@@ -127,7 +127,7 @@ function assignmentsTo(owner: Class, field: string): readonly ts.Expression[] {
   return values;
 }
 
-function membersOf({ members }: Class): readonly Member[] {
+export function membersOf({ members }: Class): readonly Member[] {
   const parameters = members.filter(ts.isConstructorDeclaration).flatMap((each) => [...each.parameters]);
   return [
     ...members.filter(ts.isPropertyDeclaration),
@@ -147,18 +147,18 @@ function isAbstract(node: Class): boolean {
 }
 
 /** Returns a class and its ancestors in the project, the class first. */
-function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] {
+export function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] {
   const base = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
   const parent = base === undefined || depth > MAX_DEPTH ? undefined : classNamed(code, base);
   return parent === undefined ? [node] : [node, ...lineageOf(code, parent, depth + 1)];
 }
 
-function subclassesOf(code: Code, base: Class): readonly Class[] {
+export function subclassesOf(code: Code, base: Class): readonly Class[] {
   return classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base));
 }
 
 /** Behind a barrel file, a class is found if it is the only one of its name. */
-function classNamed(code: Code, name: ts.Node): Class | undefined {
+export function classNamed(code: Code, name: ts.Node): Class | undefined {
   if (!ts.isIdentifier(name)) return undefined;
   const declaredIn = (source: ts.SourceFile | null, text: string): Class | undefined =>
     source?.statements.filter(ts.isClassDeclaration).find((each) => each.name?.text === text);

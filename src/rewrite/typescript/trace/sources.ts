@@ -25,7 +25,7 @@ const sourceAt = oncePerPair((project: Project, file: string): Source | null =>
 const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());
 
 /** Returns the files of the project that a source loads at run time. */
-function importsOf(project: Project, { file, text }: Source): readonly string[] {
+export function importsOf(project: Project, { file, text }: Source): readonly string[] {
   return getOrMake(knownImports(project), file, () =>
     findSpecifiers(text.replace(/^(?:im|ex)port type [^'"=;]*['"].*/gm, '')).flatMap(
       (specifier) => project.resolve(specifier, file) ?? [],
