@@ -200,7 +200,8 @@ describe('relay', () => {
       code: 2,
       stderr: expect.stringContaining('ordering'),
     });
-    expect(shop.has('src/Outbox/Runtime/Relay')).toBe(false);
+    expect(shop.has('deploy')).toBe(false);
+    expect(shop.read('src/Outbox/RecoverySettings.php')).toContain("MODE = 'recover'");
   });
 
   test('warns of a serializer that may drop the event id, and is written once', async () => {
@@ -214,9 +215,9 @@ describe('relay', () => {
     expect(await shop.run('relay', '--write')).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(
-        /DispatchCommand\.php[^]*deploy\/outbox-relay\.service[^]*Warning: The transport 'async'/,
+        /RecoverySettings\.php[^]*deploy\/outbox-relay\.service[^]*Warning: The transport 'async'/,
       ),
-      stderr: expect.stringContaining('app:outbox:dispatch'),
+      stderr: expect.stringMatching(/^(?![^]*cut.over)[^]*restart the Messenger workers/i),
     });
     expect((await shop.run('relay', '--write')).stdout).toContain('nothing to do');
     expect((await shop.run('update')).stdout).toContain('up to date');

@@ -28,7 +28,7 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
-/** Stores messages in the transaction that saves the data. `app:outbox:dispatch` sends them. */
+/** Stores messages in the transaction that saves the data. Recovery or the relay sends them. */
 class Outbox implements OutboxInterface
 {
     /** Whether `OUTBOX_SCOPES` has turned the innermost scope off. */
@@ -135,11 +135,10 @@ class Outbox implements OutboxInterface
         }
         $this->capturePortCall(
             $messages,
-            // A port that returns may have swallowed an error, so only its failure is noted on the row.
-            fn(object $message, bool $isQuiet = false): Envelope => $this->insert(
+            fn(object $message, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($message),
                 Destination::port($port, $method),
-                false,
+                $alsoSends,
                 $isQuiet,
             ),
             static fn(array $messages) => $service->$method(...$messages),
@@ -159,10 +158,10 @@ class Outbox implements OutboxInterface
         $stamp = new EventIdStamp();
         $this->capturePortCall(
             [ClientCall::create($client, $arguments, $stamp->getEventId())],
-            fn(ClientCall $call, bool $isQuiet = false): Envelope => $this->insert(
+            fn(ClientCall $call, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($call, [$stamp]),
                 Destination::port($route, 'send'),
-                false,
+                $alsoSends,
                 $isQuiet,
             ),
             static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
@@ -224,26 +223,28 @@ class Outbox implements OutboxInterface
 
             return;
         }
-        [$messages, $traced, $tracer, $ids] = [
+        [$messages, $traced, $tracer, $stamps] = [
             array_values($messages),
             array_values($traced),
             $this->scopes->tracer,
             [],
         ];
         $scope = ([] === $messages ? null : $this->scopes->findListing($messages[0])) ?? $current;
-        $storeOne = static function (object $message, int $key) use ($store, $tracer, $traced, &$ids): string {
-            $tracer->linkRow($traced[$key], $envelope = $store($message, true));
+        $storeOne = static function (object $message, int $key) use (
+            $store,
+            $scope,
+            $tracer,
+            $traced,
+            &$stamps,
+        ): string {
+            $tracer->linkRow($traced[$key], $envelope = $store($message, $scope->alsoSends, true));
+            $stamps[$key] = $envelope->last(EventIdStamp::class);
 
-            return $ids[] = $envelope->last(EventIdStamp::class)->getEventId();
+            return $stamps[$key]->getEventId();
         };
-        $sendAll = function (array $messages) use ($send, $tracer, $traced, &$ids): void {
-            try {
-                $tracer->send($traced, static fn() => $send($messages));
-            } catch (\Throwable $error) {
-                $this->legacySends?->noteFailed($ids);
-
-                throw $error;
-            }
+        $sendAll = function (array $messages) use ($send, $tracer, $traced, &$stamps): void {
+            $call = static fn() => $tracer->send($traced, static fn() => $send($messages));
+            null === $this->legacySends ? $call() : $this->legacySends->callPort($stamps, $call);
         };
         $this->quietScopes->publish(
             QuietPublish::create($scope, $messages, $storeOne, $scope->alsoSends ? $sendAll : null),
@@ -296,13 +297,14 @@ class Outbox implements OutboxInterface
         bool $isQuiet = false,
     ): Envelope {
         $notes = $this->legacyNotes;
-        $note = $alsoSends && null !== $notes && [] !== $destination->transports ? LegacyNotes::NOT_CONFIRMED : null;
+        $note = $alsoSends && null !== $notes ? self::firstNote($destination) : null;
         $insert = fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
             $stamp,
             $destination->transports,
             static fn(array $ids, bool $wasSent) => $notes?->write($ids, $wasSent),
+            static fn(array $ids): array => $notes?->renew($ids) ?? [],
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isTracing($envelope->getMessage())) {
@@ -311,6 +313,17 @@ class Outbox implements OutboxInterface
         }
 
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+    }
+
+    private static function firstNote(Destination $destination): ?string
+    {
+        return match (true) {
+            [] !== $destination->transports => LegacyNotes::NOT_CONFIRMED,
+            !RecoveryMode::recovers() => null,
+            null !== $destination->port => LegacyNotes::NOT_CONFIRMED,
+            // Messenger handles a message without a transport in this process, where no send is seen.
+            default => LegacyNotes::CANNOT_BE_CONFIRMED,
+        };
     }
 
     private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): EventIdStamp

@@ -18,13 +18,15 @@ export interface RelayResult {
   readonly steps: readonly string[];
   /** Whether the relay can run in the application of Nest, too. */
   readonly hasModule: boolean;
+  /** Replaces the cut-over and the start of a new process, for a service that has recovery. */
+  readonly startSteps?: readonly string[];
 }
 
 /** Prints it: JSON, or text with what to do next. */
 export function report(
   { out }: CommandContext,
   options: RelayOptions,
-  { outcome, service, passed, warnings, steps, hasModule }: RelayResult,
+  { outcome, service, passed, warnings, ...rest }: RelayResult,
 ): void {
   if (options.format === 'json') {
     out.print(
@@ -47,13 +49,18 @@ export function report(
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const { code, message } of outcome.reasons) out.note(`  ${code}  ${message}`);
   for (const { message } of warnings) out.print(`Warning: ${printable(message)}`);
-  out.note(nextSteps({ outcome, service, steps, hasModule }));
+  out.note(nextSteps({ outcome, service, ...rest }));
 }
 
-function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'passed' | 'warnings'>): string {
+function nextSteps({
+  outcome,
+  service,
+  steps,
+  hasModule,
+  startSteps,
+}: Omit<RelayResult, 'passed' | 'warnings'>): string {
   const lines = outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : [];
-  const numbered = [
-    ...steps,
+  const start = startSteps ?? [
     ...(service.database === 'mongodb'
       ? [
           'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
@@ -64,6 +71,7 @@ function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'pa
         ]),
     `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'it:'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
-  ].map((step, index) => `  ${index + 1}. ${step}`);
+  ];
+  const numbered = [...steps, ...start].map((step, index) => `  ${index + 1}. ${step}`);
   return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');
 }

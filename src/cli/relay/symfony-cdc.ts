@@ -4,6 +4,7 @@ import { planSymfonyConnector } from '../../plan/symfony-connector.js';
 import { connectorNames } from '../../generate/code/connector.js';
 import { connectorClasses } from '../../generate/symfony/optional-parts.js';
 import { placeClasses } from '../../generate/symfony/place.js';
+import { readSymfonyRecoveryMode } from '../../generate/symfony/recovery.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
@@ -20,7 +21,7 @@ export function symfonyDelivery(
   const { topics, obstacles, undecoded, outdated } = planSymfonyConnector(context.workspace, service);
   // The serializer can only be configured once it is written.
   if (options.switch !== undefined) return { service, topics, obstacles: [...obstacles, ...undecoded, ...outdated] };
-  const warnings = [...undecoded, ...limitsOf(service, topics)];
+  const warnings = [...undecoded, ...limitsOf(service, topics), ...describeRecovery(context, service)];
   return { service, topics, obstacles, warnings, code: serializerChanges(context, options, service) };
 }
 
@@ -38,6 +39,12 @@ function serializerChanges(
   if (options.write !== true || files.length === 0) return changes;
   const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
   return [...changes, writeGenerated(workspace, service, generated)];
+}
+
+function describeRecovery({ workspace }: CommandContext, service: ServiceConfig): readonly Reason[] {
+  if (readSymfonyRecoveryMode(workspace, service) !== 'relay') return [];
+  const message = 'The relay also runs in the Messenger workers. To stop it there, give them OUTBOX_RECOVERY=off.';
+  return [{ code: 'connector-limit', message }];
 }
 
 function limitsOf(service: ServiceConfig, topics: ReadonlyMap<string, string>): readonly Reason[] {

@@ -12,11 +12,13 @@ import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../generate/symfony/application.js';
 import { renderSymfonyRelay } from '../../generate/symfony/place.js';
+import { planRelayMode, readSymfonyRecoveryMode } from '../../generate/symfony/recovery.js';
 import { readSymfonyRoutes, shortName } from '../../generate/symfony/whitelist.js';
 import { classFile, readClass } from '../../generate/symfony/layout.js';
 import { symfonyRelayParts, testClasses } from '../../generate/symfony/optional-parts.js';
 import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
+import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
@@ -59,13 +61,14 @@ export async function runSymfonyRelay(
   const orderedKinds = findOrderedKinds(context.workspace, service, [{ transport: 'messenger' }]);
   const parts = [...(options.with ?? []), ...(orderedKinds.length > 0 ? ['ordering'] : [])];
   const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service);
+  const hasRecovery = readSymfonyRecoveryMode(context.workspace, service) !== 'none';
   report(context, options, {
     outcome,
     service,
     passed: options.force === undefined ? [] : reasons,
     warnings: [...findWarnings(context, service, result), ...describeOrder(orderedKinds, false)],
     steps: [
-      "install PHP's pcntl extension, so that SIGTERM lets the relay finish its message",
+      ...(hasRecovery ? [] : ["install PHP's pcntl extension, so that SIGTERM lets the relay finish its message"]),
       ...(options.with?.includes('leader') === true && !hasLock(context, service)
         ? ['composer require symfony/lock']
         : []),
@@ -79,8 +82,22 @@ export async function runSymfonyRelay(
           ]),
     ],
     hasModule: false,
+    ...(hasRecovery ? { startSteps: listStartSteps(service, parts, options) } : {}),
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
+}
+
+/** With recovery, the relay runs already, and only its mode changes. */
+function listStartSteps(service: ServiceConfig, parts: readonly string[], options: RelayOptions): readonly string[] {
+  const command = `'bin/console app:outbox:dispatch' (units in ${joinPath(service.root, 'deploy')})`;
+  const hasLeader = parts.includes('leader') || options.leader !== undefined;
+  return [
+    ...(parts.includes('ordering') && !hasLeader ? ['set OUTBOX_ORDER for every worker and command alike'] : []),
+    hasLeader
+      ? `start ${command}, and give the Messenger workers OUTBOX_RECOVERY=off: a worker cannot lead`
+      : `deploy the inboxes first, then this, and restart the Messenger workers, which then send every stored message; without workers, run ${command}`,
+    'schedule the purge of the inbox with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
+  ];
 }
 
 function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
@@ -165,7 +182,8 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
     .map(({ file, content }) => ({ file, before: null, after: content }));
   const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
   const records = options.write === true ? [writeGenerated(workspace, service, generated)] : [];
-  const all = await withExemptions(context, await formatNewChanges(workspace, [...changes, ...records]));
+  const formatted = await formatNewChanges(workspace, [...changes, ...records]);
+  const all = await withExemptions(context, [...planRelayMode(workspace, service), ...formatted]);
   return {
     ...(await saveChanges(context, options, all, relaySummary(service.name, 'relay', options.force))),
     reasons: [],

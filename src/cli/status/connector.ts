@@ -4,7 +4,7 @@ import { watchConnector } from '../../check/schema/operations/change-over.js';
 import { requireTable } from '../../check/schema/operations/table.js';
 import { connectorNames } from '../../generate/code/connector.js';
 import { findCodeFile } from '../../generate/code/language.js';
-import { hasSymfonyRelay } from '../../generate/symfony/application.js';
+import { hasSymfonyRelay } from '../../generate/symfony/recovery.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget } from '../database.js';
 import type { StatusOptions } from '../options.js';

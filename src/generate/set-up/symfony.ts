@@ -8,6 +8,7 @@ import { describeStampRisk } from '../symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { getsRecovery } from '../symfony/place.js';
 import { planWiring } from '../symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
 import { supports } from '../code/api-level.js';
@@ -18,6 +19,12 @@ interface Checked {
   readonly refusals: readonly Reason[];
   readonly followUps: readonly Reason[];
 }
+
+const WHERE_RECOVERY_RUNS = {
+  code: 'recovery-in-workers',
+  message:
+    "Recovery runs in your Messenger workers, and sends each stored message whose send was not confirmed within 30 seconds. If this application has no worker, run 'bin/console app:outbox:dispatch', or the same with '--once' from cron.",
+};
 
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */
 export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan): Checked {
@@ -53,6 +60,7 @@ function findManualSteps(
     },
   ];
   const ofOutbox = [
+    ...(getsRecovery({ workspace, service, tables: config.tables }) ? [WHERE_RECOVERY_RUNS] : []),
     ...(config.tables.traceparent === true
       ? [
           {

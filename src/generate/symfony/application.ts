@@ -24,10 +24,6 @@ export function hasSymfonyCode(workspace: Pick<Workspace, 'read'>, service: Plac
   return readClass(workspace, service, file)?.includes(`function ${method}(`) === true;
 }
 
-export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
-  return readClass(workspace, service, 'Relay/Relay.php') !== null;
-}
-
 /** Whether Doctrine maps a class called `Event`, so that a message's `eventId` may refer to one. */
 export function hasEventEntity(workspace: Workspace, { root }: Placed): boolean {
   return applicationFiles(workspace, root).some(

@@ -7,7 +7,7 @@ export type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
 /** The team's classes, those that handlers import, and those that rows or messages name. */
 const OUTSIDE_RUNTIME =
-  /^(?:Routes|Events|OutboxSettings|StorageSettings|OutboxInterface|InboxInterface|BeforeCommit|ClientCall|EventIdStamp)\b/;
+  /^(?:Routes|Events|(?:Outbox|Storage|Recovery)Settings|OutboxInterface|InboxInterface|BeforeCommit|ClientCall|EventIdStamp)\b/;
 
 export function isRuntimeClass(name: string): boolean {
   return !OUTSIDE_RUNTIME.test(name);

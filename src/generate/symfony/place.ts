@@ -21,6 +21,7 @@ const shared = [
   'StorageSettings.php',
   'EventId.php',
   'EventIdStamp.php',
+  'RecoveryMode.php',
   'Command/NumberOption.php',
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
@@ -104,6 +105,8 @@ const relay = [
   'Relay/Sampling.php',
 ];
 
+const recovery = ['RecoverySettings.php', 'Relay/Recovery.php', 'Relay/RecoverySubscriber.php'];
+
 /** A Symfony service, and the tables that its code is written for. */
 export interface SymfonyTarget {
   readonly workspace: Workspace;
@@ -117,7 +120,22 @@ export interface SymfonyTarget {
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  return [...placeClasses(target, [...shared, ...own[role], ...optionalClasses(target, role)]), ...placeWiring(target)];
+  return [
+    ...placeClasses(target, [...shared, ...own[role], ...optionalClasses(target, role)]),
+    ...(role === 'outbox' && getsRecovery(target) ? renderSymfonyRecovery(target) : []),
+    ...placeWiring(target),
+  ];
+}
+
+/** A new outbox has recovery. One of an earlier release has it only after `outboxify recovery`. */
+export function getsRecovery(target: SymfonyTarget): boolean {
+  const isNew = target.recorded === undefined && !own.outbox.some((name) => hasClass(target, name));
+  return isNew || hasClass(target, 'RecoverySettings.php');
+}
+
+/** Returns the relay without its deployment units, and what runs it in Messenger's workers. */
+export function renderSymfonyRecovery(target: SymfonyTarget): NewFile[] {
+  return placeClasses(target, [...recovery, ...relay, ...optionalRelayClasses(target, [])]);
 }
 
 function placeWiring({ workspace, service, wiring = [usualWiring(workspace, service)] }: SymfonyTarget): NewFile[] {
@@ -143,18 +161,23 @@ export function renderSymfonyRelay(target: SymfonyTarget, wishes: UnitWishes = {
 
 /** Returns the outbox's or the inbox's part of `app:outbox:test`. */
 export function renderSymfonyTest(target: SymfonyTarget, role: TableRole): NewFile[] {
-  const ofRelay = role === 'outbox' && hasClass(target, 'Relay/Relay.php') ? ['SelfTest/RelayChecks.php'] : [];
+  const hasRelay = role === 'outbox' && (getsRecovery(target) || hasClass(target, 'Relay/Relay.php'));
+  const ofRelay = hasRelay ? ['SelfTest/RelayChecks.php'] : [];
   return placeClasses(target, [...testClasses[role], ...ofRelay]);
 }
 
 /** Returns all that a service was given, as it would be written today. */
 export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
   const has = (name: string): boolean => target.recorded?.has(placedName(target.service, name)) === true;
+  // With recovery, only the deployment units show that `outboxify relay` has run.
+  const hasRelay = has('RecoverySettings.php')
+    ? [...(target.recorded?.keys() ?? [])].some((name) => name.endsWith('deploy/outbox-purge.sh'))
+    : has('Relay/Relay.php');
   const rendered = [
     ...(has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
     ...(has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
     ...(has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
-    ...(has('Relay/Relay.php') ? renderSymfonyRelay(target) : []),
+    ...(hasRelay ? renderSymfonyRelay(target) : []),
   ];
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
@@ -170,7 +193,7 @@ export function placeClasses(target: SymfonyTarget, names: readonly string[]): N
     const text = readSource(name);
     if (name === 'OutboxInterface.php' && has('ClientCall.php'))
       return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
-    return name.endsWith('Settings.php') ? fillSettings(target, text) : text;
+    return /^(?:Outbox|Storage)Settings\./.test(name) ? fillSettings(target, text) : text;
   };
   return [...new Set(names)]
     .filter((name) => !(isFlat && NEVER_IN_FLAT.test(name)))

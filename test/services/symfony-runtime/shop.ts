@@ -43,6 +43,8 @@ export interface ShopOptions {
   readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox' | 'relay', readonly string[]>>>;
   /** Creates the outbox and inbox with their migrations, not from the entities. */
   readonly migrates?: boolean;
+  /** Stops before `outboxify relay`, so that only unconfirmed messages are sent. */
+  readonly recovers?: boolean;
   /** Changes the project before anything is generated. */
   readonly prepare?: (root: string, database: Target) => void | Promise<void>;
   /** Changes it before its container is built. */
@@ -69,7 +71,8 @@ export class Shop {
 
   private constructor(readonly database: Target) {}
 
-  static async create(dialect: Dialect, { flags, prepare, finish, migrates }: ShopOptions = {}): Promise<Shop> {
+  static async create(dialect: Dialect, options: ShopOptions = {}): Promise<Shop> {
+    const { flags, prepare, finish, migrates, recovers } = options;
     const shop = new Shop(await target(dialect));
     cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
     installVendor(shop.root);
@@ -77,7 +80,7 @@ export class Shop {
     for (const role of ['outbox', 'inbox'] as const)
       await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');
     shop.allow();
-    if (dialect !== 'sqlite')
+    if (dialect !== 'sqlite' && recovers !== true)
       await shop.outboxify('relay', '--force', 'no scan needed', ...(flags?.relay ?? []), '--write');
     finish?.(shop.root);
     mkdirSync(shop.file('.'), { recursive: true });
@@ -203,7 +206,6 @@ export class Shop {
       DATABASE_URL: this.databaseUrl(),
       AMQP_DSN: 'file://rabbit',
       WORK_DIR: this.file('.'),
-      OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
       COLUMNS: '500',
       ...variables,
     };

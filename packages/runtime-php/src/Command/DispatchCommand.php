@@ -51,7 +51,13 @@ final class DispatchCommand extends Command
                     : (string) (NumberOption::read($input, 'time-limit', 0) * 1000),
         ]);
         $this->stopOnSignals($output);
-        $output->writeln(sprintf('Relaying messages stored since %s.', $options->cutOverAt->format(\DATE_ATOM)));
+        $output->writeln(
+            match (true) {
+                $options->recovers => 'Recovering messages whose send was not confirmed.',
+                0 === $options->cutOverAt->getTimestamp() => 'Relaying all stored messages.',
+                default => sprintf('Relaying messages stored since %s.', $options->cutOverAt->format(\DATE_ATOM)),
+            },
+        );
         $isHealthy = $this->worker->run($options, $input->getOption('once'));
         $output->writeln(
             sprintf(

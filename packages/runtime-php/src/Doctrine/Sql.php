@@ -14,6 +14,9 @@ final class Sql
 {
     private ?string $dialect = null;
 
+    /** @var array<string, string> by table */
+    private array $statusHints = [];
+
     public function __construct(private EntityManagerInterface $entityManager) {}
 
     public function isMysql(): bool
@@ -32,6 +35,24 @@ final class Sql
         $quote = $this->isMysql() ? '`' : '"';
 
         return $quote . str_replace('.', "$quote.$quote", $name) . $quote;
+    }
+
+    /** Quotes a table whose rows are found by id. With stale statistics, MySQL would read and lock them all. */
+    public function tableById(string $name): string
+    {
+        return $this->table($name) . ($this->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+    }
+
+    /** Begins a DELETE of such rows. MySQL takes the hint only in the form for several tables. */
+    public function deleteById(string $name): string
+    {
+        return 'DELETE ' . ($this->isMysql() ? "{$this->table($name)} " : '') . "FROM {$this->tableById($name)}";
+    }
+
+    /** Quotes a table whose rows are found by status and time. That index has the name that the project gave it. */
+    public function tableByStatus(string $name): string
+    {
+        return $this->table($name) . ($this->isMysql() ? ($this->statusHints[$name] ??= $this->findHint($name)) : '');
     }
 
     /** Returns a literal, because DBAL 2, 3 and 4 bind binary values differently. */
@@ -117,6 +138,25 @@ final class Sql
     public function json(string $column): string
     {
         return $this->isMysql() ? "CAST(CAST($column AS CHAR CHARACTER SET utf8mb4) AS BINARY)" : $column;
+    }
+
+    private function findHint(string $table): string
+    {
+        $indexes = [];
+        foreach (
+            $this->entityManager->getConnection()->fetchAllNumeric("SHOW INDEX FROM {$this->table($table)}")
+            as $row
+        ) {
+            [, , $index, $position, $column] = $row;
+            $indexes[$index][$position] = $column;
+        }
+        foreach ($indexes as $index => $columns) {
+            if ('status' === $columns[1] && 'occurred_at' === ($columns[2] ?? null)) {
+                return ' FORCE INDEX (`' . str_replace('`', '``', (string) $index) . '`)';
+            }
+        }
+
+        return '';
     }
 
     private function dialect(): string

@@ -12,7 +12,7 @@ use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 /**
  * Makes a send through Messenger's AMQP transport fail unless RabbitMQ has confirmed that very message. By itself the
  * transport waits only with the option `confirm_timeout`, takes a late confirm for that of the next message, and in
- * many versions ignores a refusal. It has no API for any of this, so the relay gives it a connection of its own.
+ * many versions ignores a refusal. It has no API for any of this, so the relay lends it a connection of its own.
  */
 final class AmqpConfirms
 {
@@ -48,7 +48,7 @@ final class AmqpConfirms
         unset($this->clean[$transport]);
         // After missed heartbeats, channel() disconnects.
         if (null === $connection || !$connection->channel()->isConnected()) {
-            $connection = self::replaceConnection($transport);
+            $connection = self::connect($transport);
         }
         $channel = $connection->channel();
         $isConfirmed = null;
@@ -62,7 +62,7 @@ final class AmqpConfirms
                 return $isConfirmed = false;
             },
         );
-        $send();
+        self::sendOn($connection, $transport, $send);
         if (null !== $isConfirmed) {
             $this->clean[$transport] = $connection;
         }
@@ -75,7 +75,7 @@ final class AmqpConfirms
         }
     }
 
-    private static function replaceConnection(AmqpTransport $transport): Connection
+    private static function connect(AmqpTransport $transport): Connection
     {
         try {
             $old = \Closure::bind(fn(): Connection => $this->connection, $transport, AmqpTransport::class)();
@@ -90,17 +90,8 @@ final class AmqpConfirms
             // Closing a connection waits for the broker, and a persistent one would not be closed at all.
             $options['rpc_timeout'] ??= self::RPC_TIMEOUT_IN_SECONDS;
             unset($options['persistent']);
-            $connection = new Connection($options, $exchange, $queues, $factory);
-            \Closure::bind(
-                function () use ($connection): void {
-                    $this->connection = $connection;
-                    unset($this->sender, $this->receiver);
-                },
-                $transport,
-                AmqpTransport::class,
-            )();
 
-            return $connection;
+            return new Connection($options, $exchange, $queues, $factory);
         } catch (\Error $error) {
             throw new TransportException(
                 'Nothing is sent, because publisher confirms cannot be turned on with this version of ' .
@@ -109,5 +100,24 @@ final class AmqpConfirms
                 $error,
             );
         }
+    }
+
+    /** The transport gets its connection back, because a worker acknowledges its messages on that one. */
+    private static function sendOn(Connection $connection, AmqpTransport $transport, \Closure $send): void
+    {
+        $swap = function () use ($connection, $send): void {
+            [$own, $sender, $this->connection] = [$this->connection, $this->sender ?? null, $connection];
+            unset($this->sender);
+            try {
+                $send();
+            } finally {
+                $this->connection = $own;
+                unset($this->sender);
+                if (null !== $sender) {
+                    $this->sender = $sender;
+                }
+            }
+        };
+        \Closure::bind($swap, $transport, AmqpTransport::class)();
     }
 }

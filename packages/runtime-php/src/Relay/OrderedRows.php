@@ -75,7 +75,7 @@ final class OrderedRows implements RowOrder
     private function findReady(int $limit, RelayOptions $options, array $exceptTypes, array $exceptAggregates): array
     {
         $connection = $this->entityManager->getConnection();
-        $table = $this->sql->table(self::TABLE);
+        $table = $this->sql->tableByStatus(self::TABLE);
         $isCurrent = "occurred_at >= {$this->sql->time($options->cutOverAt)}";
         $type = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
         $id = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;

@@ -7,6 +7,7 @@ namespace App\Outbox\Runtime\Relay;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Storage\Destination;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
+use App\Outbox\Runtime\Storage\LegacyNotes;
 use App\Outbox\Runtime\Storage\OutboxMessageFactory;
 use App\Outbox\Runtime\Storage\OutboxRepository;
 use App\Outbox\Runtime\Storage\OutboxRow;
@@ -115,7 +116,11 @@ final class Relay
                         }
                     }
                 }
-                $this->repository->markSent($sent);
+                if ($options->recovers) {
+                    $this->table->markRecovered($sent);
+                } else {
+                    $this->repository->markSent($sent);
+                }
                 $this->backPressure?->markDropped($dropped);
                 if ($options->clearsSent) {
                     $this->table->clearPayloads([...$sent, ...array_column($dropped, 'id')]);
@@ -142,6 +147,25 @@ final class Relay
         return $this->needsRestart;
     }
 
+    /** @return list<string> the types that have no route, or whose broker is down */
+    public function skippedTypes(): array
+    {
+        return [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
+    }
+
+    /** Whether the type has a route. One that has none is logged, and skipped from then on. */
+    public function isKnown(string $type): bool
+    {
+        if (!isset($this->unknownTypes[$type]) && !$this->whitelist->allows($type)) {
+            $this->unknownTypes[$type] = true;
+            $this->logger?->error('Messages of type "{type}" wait in the outbox: no route puts it on the whitelist.', [
+                'type' => $type,
+            ]);
+        }
+
+        return !isset($this->unknownTypes[$type]);
+    }
+
     private function leader(RelayOptions $options): ?Leader
     {
         return 'off' === $options->leader ? null : $this->leader;
@@ -157,14 +181,15 @@ final class Relay
     /** @return list<array{OutboxRow, string}> each row with a key; the rows of one key have to be sent in order */
     private function fetch(int $limit, RelayOptions $options): array
     {
-        $exceptTypes = [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
+        $exceptTypes = $this->skippedTypes();
+        if ('none' !== $options->order || 'off' !== $options->leader) {
+            return $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
+        }
+        $rows = $options->recovers
+            ? $this->table->fetchUnconfirmed($limit, $options->graceMs, $exceptTypes)
+            : $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes);
 
-        return 'none' === $options->order && 'off' === $options->leader
-            ? array_map(
-                static fn(OutboxRow $row): array => [$row, $row->id],
-                $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes),
-            )
-            : $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
+        return array_map(static fn(OutboxRow $row): array => [$row, $row->id], $rows);
     }
 
     private function relay(OutboxRow $row, RelayOptions $options): bool
@@ -180,6 +205,12 @@ final class Relay
         }
         unset($this->delivered[$row->id]);
         $this->metrics->addPublished($row);
+        if ($options->recovers) {
+            $this->logger?->warning('Recovered {type} {id}, whose own send was never confirmed.', [
+                'type' => $row->type,
+                'id' => $row->id,
+            ]);
+        }
 
         return true;
     }
@@ -201,18 +232,6 @@ final class Relay
 
             throw $error;
         }
-    }
-
-    private function isKnown(string $type): bool
-    {
-        if (!isset($this->unknownTypes[$type]) && !$this->whitelist->allows($type)) {
-            $this->unknownTypes[$type] = true;
-            $this->logger?->error('Messages of type "{type}" wait in the outbox: no route puts it on the whitelist.', [
-                'type' => $type,
-            ]);
-        }
-
-        return !isset($this->unknownTypes[$type]);
     }
 
     /** Returns whether every target has the message. */
@@ -319,7 +338,7 @@ final class Relay
         $this->repository->reschedule(
             $row->id,
             $row->attempts,
-            $error->getMessage(),
+            self::toNote($error->getMessage(), $options),
             (int) ceil($options->brokerWaitMaxMs / 1000),
         );
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
@@ -339,6 +358,9 @@ final class Relay
         $delay = $this->outages->noteFailure($target, $options);
         $this->outages->holdsBack($target, $row->type);
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
+        if ($options->logsOutageOnce && $this->outages->failures($target) > 1) {
+            return $delay;
+        }
         $this->logger?->error('Cannot send to "{target}"; waiting {delay} s: {error}', [
             'target' => $target,
             'delay' => $delay,
@@ -368,10 +390,17 @@ final class Relay
         ]);
     }
 
+    /** Recovery finds its rows by their note, so that stays in front of the reason. */
+    private static function toNote(string $reason, RelayOptions $options): string
+    {
+        return $options->recovers ? LegacyNotes::NOT_CONFIRMED . "; $reason" : $reason;
+    }
+
     private function recordFailures(RelayOptions $options): void
     {
         foreach ($this->failures as [$row, $error]) {
-            [$attempts, $reason] = [$row->attempts + 1, get_debug_type($error) . ': ' . $error->getMessage()];
+            $attempts = $row->attempts + 1;
+            $reason = self::toNote(get_debug_type($error) . ': ' . $error->getMessage(), $options);
             if ($attempts >= $options->maxAttempts) {
                 $this->repository->markFailed($row->id, $attempts, $reason);
             } else {

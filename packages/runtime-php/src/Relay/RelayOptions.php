@@ -4,8 +4,13 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Relay;
 
+use App\Outbox\Runtime\RecoveryMode;
+
 final class RelayOptions
 {
+    /** Only the first failure of an outage is logged. */
+    public bool $logsOutageOnce;
+
     private function __construct(
         public \DateTimeImmutable $cutOverAt,
         public int $batchSize,
@@ -26,7 +31,11 @@ final class RelayOptions
         public int $lowPriorityLagMs,
         public float $lowPriorityRate,
         public bool $clearsSent,
+        /** Only rows whose own send was not confirmed are sent. */
+        public bool $recovers,
+        public int $graceMs,
     ) {
+        $this->logsOutageOnce = $recovers;
         if ('redis' === $leader && 1 !== preg_match('/^(redis|valkey)s?:/', $leaderUrl)) {
             throw new \InvalidArgumentException(
                 'OUTBOX_LEADER=redis needs the address of the server in OUTBOX_LEADER_URL, such as ' .
@@ -35,9 +44,17 @@ final class RelayOptions
         }
     }
 
-    /** @param array<string, string|null> $overrides by the name of the variable that they replace */
-    public static function fromEnvironment(array $overrides = []): self
+    /**
+     * @param array<string, string|null> $overrides by the name of the variable that they replace
+     * @param bool|null                  $recovers  null follows `RecoverySettings`
+     */
+    public static function fromEnvironment(array $overrides = [], ?bool $recovers = null): self
     {
+        $recovers ??= RecoveryMode::recovers();
+        if ($recovers) {
+            // Most messages do not pass through recovery, so it can neither order nor thin them out.
+            $overrides += ['OUTBOX_ORDER' => '', 'OUTBOX_LEADER' => '', 'OUTBOX_LOW_PRIORITY_TYPES' => ''];
+        }
         $read = static fn(string $name): string => (string) ($overrides[$name] ??
             ($_ENV[$name] ?? ($_SERVER[$name] ?? getenv($name))));
         $number = static fn(string $name, int $default, int $least = 1): int => '' === $read($name)
@@ -46,6 +63,7 @@ final class RelayOptions
         $word = static fn(string $name, string ...$words): string => '' === $read($name)
             ? $words[0]
             : self::word($name, $read($name), $words);
+        $graceMs = $number('OUTBOX_RECOVERY_GRACE_MS', RecoveryMode::graceMs(), 0);
 
         return new self(
             self::cutOver($read('OUTBOX_CUT_OVER_AT')),
@@ -54,7 +72,7 @@ final class RelayOptions
             $number('OUTBOX_RETRY_DELAY_MS', 1000),
             $number('OUTBOX_BROKER_WAIT_MS', 1000),
             $number('OUTBOX_BROKER_WAIT_MAX_MS', 30000),
-            $number('OUTBOX_IDLE_MAX_MS', 1000),
+            $number('OUTBOX_IDLE_MAX_MS', $recovers ? min(5000, max(100, $graceMs)) : 1000),
             $number('OUTBOX_TIME_LIMIT_MS', 0, 0),
             $number('OUTBOX_MONITORING_PORT', 0, 0),
             $word('OUTBOX_ORDER', 'none', 'aggregate'),
@@ -66,6 +84,8 @@ final class RelayOptions
             $number('OUTBOX_LOW_PRIORITY_LAG_MS', 60000),
             self::rate($read('OUTBOX_LOW_PRIORITY_RATE')),
             'on' === $word('OUTBOX_CLEAR_SENT', 'off', 'on'),
+            $recovers,
+            $graceMs,
         );
     }
 
@@ -120,6 +140,10 @@ final class RelayOptions
 
     private static function cutOver(string $text): \DateTimeImmutable
     {
+        if ('' === $text && RecoveryMode::isPresent()) {
+            // Recovery has closed every row that was sent, so nothing has to be cut off.
+            return new \DateTimeImmutable('@0');
+        }
         if ('' === $text) {
             throw new \InvalidArgumentException(
                 'OUTBOX_CUT_OVER_AT is not set. ' .

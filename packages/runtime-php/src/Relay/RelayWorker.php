@@ -14,6 +14,7 @@ final class RelayWorker
 
     private float $stopAt = \INF;
     private float $sampleAt = 0;
+    private bool $isFailing = false;
 
     public function __construct(
         private Relay $relay,
@@ -21,6 +22,7 @@ final class RelayWorker
         private Metrics $metrics,
         private MonitoringServer $server,
         private ?LoggerInterface $logger = null,
+        private ?Recovery $recovery = null,
     ) {}
 
     /**
@@ -77,19 +79,26 @@ final class RelayWorker
     private function tryBatch(RelayOptions $options, bool $once): ?int
     {
         try {
-            $fetched = $this->relay->relayBatch($options, fn(): bool => $this->shouldStop(), $once);
+            $shouldStop = fn(): bool => $this->shouldStop();
+            $fetched =
+                $this->recovery?->runBatch($options, $shouldStop, $once) ??
+                $this->relay->relayBatch($options, $shouldStop, $once);
             if ($options->monitoringPort > 0 && Outages::now() >= $this->sampleAt) {
                 $this->sampleAt = Outages::now() + self::SAMPLE_INTERVAL_IN_SECONDS;
                 $this->metrics->sample($options->cutOverAt);
             }
+            $this->isFailing = false;
 
             return $fetched;
         } catch (\Exception $error) {
             $this->metrics->add('outbox_database_errors_total');
-            $this->logger?->error('The outbox relay cannot use its table: {error}', [
-                'error' => $error->getMessage(),
-                'exception' => $error,
-            ]);
+            if (!$this->isFailing || !$options->logsOutageOnce) {
+                $this->logger?->error('The outbox relay cannot use its table: {error}', [
+                    'error' => $error->getMessage(),
+                    'exception' => $error,
+                ]);
+            }
+            $this->isFailing = true;
 
             return null;
         }

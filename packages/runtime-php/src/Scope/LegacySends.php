@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\Scope;
 
 use App\Outbox\EventIdStamp;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\RecoveryMode;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -19,26 +20,33 @@ final class LegacySends
     /** @var \WeakMap<EventIdStamp, string[]> the transports of a row that do not have its message yet */
     private \WeakMap $missing;
 
+    /** @var \WeakMap<EventIdStamp, int|float> when the grace period of a row began; INF once recovery has sent it */
+    private \WeakMap $storedAt;
+
     /** @var array<string, bool> by row, whether its message was sent */
     private array $outcomes = [];
 
     private int|float $dueAt = 0;
     private bool $flushesAtShutdown = false;
     private \Closure $write;
+    private ?\Closure $renew = null;
 
     public function __construct(private Transactions $transactions, private ?LoggerInterface $logger = null)
     {
         $this->missing = new \WeakMap();
+        $this->storedAt = new \WeakMap();
     }
 
     /**
-     * @param string[]                       $transports
-     * @param \Closure(string[], bool): void $write      notes on rows whether they were sent
+     * @param string[]                            $transports
+     * @param \Closure(string[], bool): void      $write      notes on rows whether they were sent
+     * @param (\Closure(string[]): string[])|null $renew      restarts their grace period; returns the recovered ones
      */
-    public function watch(EventIdStamp $stamp, array $transports, \Closure $write): void
+    public function watch(EventIdStamp $stamp, array $transports, \Closure $write, ?\Closure $renew = null): void
     {
         $this->missing[$stamp] = $transports;
-        $this->write = $write;
+        $this->storedAt[$stamp] = hrtime(true);
+        [$this->write, $this->renew] = [$write, $renew];
     }
 
     public function isWatching(Envelope $envelope): bool
@@ -55,6 +63,9 @@ final class LegacySends
             return $sender->send($envelope);
         }
         $stamp = $envelope->last(EventIdStamp::class);
+        if ($this->isRecovered($stamp)) {
+            return $envelope;
+        }
         try {
             $sent = $sender->send($envelope);
         } catch (\Throwable $error) {
@@ -67,8 +78,38 @@ final class LegacySends
             $this->missing[$stamp] = array_diff($this->missing[$stamp], [$transport]);
         }
         $this->note($stamp->getEventId(), [] === $this->missing[$stamp]);
+        if ([] === $this->missing[$stamp]) {
+            $this->flushBeforeRecovery();
+        }
 
         return $sent;
+    }
+
+    /**
+     * Calls a port. It may have swallowed an error, so only with recovery do its rows count as sent when it returns.
+     *
+     * @param EventIdStamp[] $stamps those of its rows
+     */
+    public function callPort(array $stamps, \Closure $call): void
+    {
+        if (
+            [] !== $stamps &&
+            \count(array_filter($stamps, fn($each) => $this->isRecovered($each))) === \count($stamps)
+        ) {
+            return;
+        }
+        $ids = array_map(static fn(EventIdStamp $stamp): string => $stamp->getEventId(), $stamps);
+        try {
+            $call();
+        } catch (\Throwable $error) {
+            $this->noteFailed($ids);
+
+            throw $error;
+        }
+        foreach (RecoveryMode::recovers() ? $ids : [] as $id) {
+            $this->note($id, true);
+        }
+        $this->flushBeforeRecovery();
     }
 
     /** @param string[] $ids rows whose message may not have left */
@@ -106,6 +147,30 @@ final class LegacySends
                 ['error' => $error->getMessage(), 'exception' => $error],
             );
         }
+    }
+
+    /** A command or a handler may work on for longer than the grace period. A request notes after its response. */
+    private function flushBeforeRecovery(): void
+    {
+        if ('cli' === \PHP_SAPI && RecoveryMode::recovers()) {
+            $this->flush();
+        }
+    }
+
+    /** A send that comes late, as after a long transaction, takes its row back from recovery or leaves it to that. */
+    private function isRecovered(EventIdStamp $stamp): bool
+    {
+        $ageMs = (hrtime(true) - ($this->storedAt[$stamp] ??= hrtime(true))) / 1e6;
+        $isLate = RecoveryMode::recovers() && $ageMs > RecoveryMode::graceMs() / 2;
+        try {
+            if ($isLate && null !== $this->renew && $this->transactions->isIdle()) {
+                $this->storedAt[$stamp] = [] === ($this->renew)([$stamp->getEventId()]) ? hrtime(true) : \INF;
+            }
+        } catch (\Throwable) {
+            // A duplicate is better than a send that depends on the database.
+        }
+
+        return \INF === $this->storedAt[$stamp];
     }
 
     private function note(string $id, bool $wasSent): void

@@ -254,35 +254,34 @@ final class Scopes
     }
 
     /**
-     * @param object[]                   $messages
-     * @param \Closure(object): Envelope $store
-     * @param \Closure(object[]): mixed  $send
-     * @param array<TracedMessage|null>  $traced   with the keys of $messages
+     * @param object[]                         $messages
+     * @param \Closure(object, bool): Envelope $store    is told whether the message is also sent
+     * @param \Closure(object[]): mixed        $send
+     * @param array<TracedMessage|null>        $traced   with the keys of $messages
      */
     public function capturePortCall(array $messages, \Closure $store, \Closure $send, array $traced = []): void
     {
         if (!$this->isOpen()) {
             throw new \LogicException('Outbox::publishThrough() must be called inside dualPublish() or storeOnly().');
         }
-        [$toSend, $rowIds] = [[], []];
+        [$toSend, $rowIds, $stamps] = [[], [], []];
         foreach ($messages as $key => $message) {
-            $envelope = $this->store(static fn(): Envelope => $store($message));
+            $alsoSends = ($this->findListing($message) ?? $this->open[0])->alsoSends;
+            $envelope = $this->store(static fn(): Envelope => $store($message, $alsoSends));
             $this->tracer->linkRow($traced[$key] ?? null, $envelope);
-            if (($this->findListing($message) ?? $this->open[0])->alsoSends) {
+            if ($alsoSends) {
                 $toSend[] = $message;
                 $rowIds[] = $this->rowOf($envelope);
+                $stamps[] = $envelope->last(EventIdStamp::class);
             } else {
                 unset($traced[$key]);
             }
         }
-        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $rowIds, $traced): void {
-            try {
-                $this->tracer->send($traced, static fn() => $send($messages));
-            } catch (\Throwable $error) {
-                $this->legacySends->noteFailed($rowIds);
-
-                throw $error;
-            }
+        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $stamps, $traced): void {
+            $this->legacySends->callPort(
+                $stamps,
+                fn() => $this->tracer->send($traced, static fn() => $send($messages)),
+            );
         });
     }
 

@@ -58,11 +58,10 @@ final class RelayChecks
             $metrics,
             $this->table,
         );
-        $options = RelayOptions::fromEnvironment([
-            'OUTBOX_CUT_OVER_AT' => '2000-01-01T00:00:00Z',
-            'OUTBOX_ORDER' => 'none',
-            'OUTBOX_LEADER' => 'off',
-        ]);
+        $options = RelayOptions::fromEnvironment(
+            ['OUTBOX_CUT_OVER_AT' => '2000-01-01T00:00:00Z', 'OUTBOX_ORDER' => 'none', 'OUTBOX_LEADER' => 'off'],
+            recovers: false,
+        );
         $isTried = static fn(): bool => $broker->received($id) || $metrics->total('outbox_publish_errors_total') > 0;
         // A running relay may hold the row for one batch.
         for ($end = time() + 30; !$isTried() && time() < $end; usleep(10000)) {

@@ -62,7 +62,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function findExisting(array $ids): array
     {
-        return $this->selectIds("id IN ({$this->sql->ids($ids)})");
+        return $this->selectIds($this->sql->tableById(self::TABLE), "id IN ({$this->sql->ids($ids)})");
     }
 
     public function withLocks(callable $work): mixed
@@ -114,17 +114,51 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
     {
-        $types =
-            [] === $exceptTypes
-                ? ''
-                : "AND $this->typeColumn NOT IN (" . implode(', ', array_fill(0, \count($exceptTypes), '?')) . ')';
-        // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
-        $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
-
         return $this->lock(
-            $this->table(),
-            "occurred_at >= {$this->sql->time($cutOverAt)} $types ORDER BY $order LIMIT $limit",
+            $this->sql->tableByStatus(self::TABLE),
+            "occurred_at >= {$this->sql->time($cutOverAt)} {$this->oldest($limit, $exceptTypes)}",
             array_values($exceptTypes),
+        );
+    }
+
+    /**
+     * Like fetchPending(), for the rows whose own send was not confirmed within the grace period.
+     *
+     * @param string[] $exceptTypes
+     *
+     * @return list<OutboxRow>
+     */
+    public function fetchUnconfirmed(int $limit, int $graceMs, array $exceptTypes): array
+    {
+        return $this->lock(
+            $this->sql->tableByStatus(self::TABLE),
+            "{$this->isPast($graceMs)} AND " . LegacyNotes::IS_UNCONFIRMED . " {$this->oldest($limit, $exceptTypes)}",
+            array_values($exceptTypes),
+        );
+    }
+
+    /**
+     * Returns the oldest pending rows that have a note and are past the grace period. It takes no lock.
+     *
+     * @param string[] $exceptTypes
+     *
+     * @return list<array{id: string, type: string, note: string}>
+     */
+    public function findNoted(int $limit, int $graceMs, array $exceptTypes): array
+    {
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, last_error
+            FROM {$this->sql->tableByStatus(self::TABLE)}
+            WHERE status = 'pending' AND {$this->isPast($graceMs)}
+            AND (last_error IN (?, ?) OR " .
+                LegacyNotes::IS_UNCONFIRMED .
+                ") {$this->oldest($limit, $exceptTypes)}",
+            [LegacyNotes::SENT, LegacyNotes::CANNOT_BE_CONFIRMED, ...array_values($exceptTypes)],
+        );
+
+        return array_map(
+            static fn(array $row): array => ['id' => EventId::fromHex($row[0]), 'type' => $row[1], 'note' => $row[2]],
+            $rows,
         );
     }
 
@@ -135,8 +169,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
      */
     public function lockPending(array $ids): array
     {
-        // By any other index, MySQL would lock rows that are not in the list.
-        $table = $this->table() . ($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+        $table = $this->sql->tableById(self::TABLE);
 
         return [] === $ids ? [] : array_column($this->lock($table, "id IN ({$this->sql->ids($ids)})"), null, 'id');
     }
@@ -150,6 +183,23 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function markSent(array $ids): void
     {
         $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = NULL");
+    }
+
+    /** @param string[] $ids */
+    public function markRecovered(array $ids): void
+    {
+        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = ?", [LegacyNotes::RECOVERED]);
+    }
+
+    /**
+     * Marks rows as sent that need no send, and keeps their notes.
+     *
+     * @param string[] $ids
+     */
+    public function close(array $ids, bool $clearsPayload): void
+    {
+        $changes = "status = 'sent', sent_at = {$this->now()}" . ($clearsPayload ? ", payload = '{}'" : '');
+        $this->update($ids, $changes, [], "AND status = 'pending'");
     }
 
     /** @param string[] $ids */
@@ -184,13 +234,16 @@ final class DoctrineOutboxRepository implements OutboxRepository
             ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})") .
             (null === $type ? '' : " AND $this->typeColumn = ?");
         $failed = $this->selectIds(
+            $this->sql->tableByStatus(self::TABLE),
             "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
             null === $type ? [] : [$type],
         );
+        // Without its note, recovery would leave the row to the relay.
+        $note = 'CASE WHEN ' . LegacyNotes::IS_UNCONFIRMED . " THEN '" . LegacyNotes::NOT_CONFIRMED . "' END";
 
         return $this->update(
             $failed,
-            "status = 'pending', attempts = 0, last_error = NULL, available_at = {$this->now()}",
+            "status = 'pending', attempts = 0, last_error = $note, available_at = {$this->now()}",
             [],
             "AND status = 'failed'",
         );
@@ -200,13 +253,14 @@ final class DoctrineOutboxRepository implements OutboxRepository
     {
         $before = $this->now(-$days * 86400);
         $ids = $this->selectIds(
+            $this->sql->tableByStatus(self::TABLE),
             "status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit",
         );
 
         return [] === $ids
             ? 0
             : (int) $this->connection()->executeStatement(
-                "DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'",
+                "{$this->sql->deleteById(self::TABLE)} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'",
             );
     }
 
@@ -229,6 +283,25 @@ final class DoctrineOutboxRepository implements OutboxRepository
                 $rows,
             ),
         );
+    }
+
+    /** Ends a condition. It has a placeholder for each type. */
+    private function oldest(int $limit, array $exceptTypes): string
+    {
+        $types =
+            [] === $exceptTypes
+                ? ''
+                : "AND $this->typeColumn NOT IN (" . implode(', ', array_fill(0, \count($exceptTypes), '?')) . ')';
+        // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
+        $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
+
+        return "$types ORDER BY $order LIMIT $limit";
+    }
+
+    /** The stored times are rounded down, so a row may look up to a second older than it is. */
+    private function isPast(int $graceMs): string
+    {
+        return "available_at <= {$this->now(0 === $graceMs ? 0 : -1 - (int) ceil($graceMs / 1000))}";
     }
 
     /** @return list<OutboxRow> */
@@ -261,12 +334,12 @@ final class DoctrineOutboxRepository implements OutboxRepository
     }
 
     /** @return string[] */
-    private function selectIds(string $condition, array $values = []): array
+    private function selectIds(string $table, string $condition, array $values = []): array
     {
         return array_map(
             [EventId::class, 'fromHex'],
             $this->connection()->fetchFirstColumn(
-                "SELECT {$this->sql->hex('id')} FROM {$this->table()} WHERE $condition",
+                "SELECT {$this->sql->hex('id')} FROM $table WHERE $condition",
                 $values,
             ),
         );
@@ -278,7 +351,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
         return [] === $ids
             ? 0
             : (int) $this->connection()->executeStatement(
-                "UPDATE {$this->table()} SET $changes WHERE id IN ({$this->sql->ids($ids)}) $condition",
+                "UPDATE {$this->sql->tableById(self::TABLE)} SET $changes
+                WHERE id IN ({$this->sql->ids($ids)}) $condition",
                 $values,
             );
     }

@@ -7,17 +7,24 @@ namespace App\Outbox\Runtime\Storage;
 use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\EventId;
+use App\Outbox\Runtime\RecoveryMode;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
 
 /**
- * Says in `last_error` what became of a row's legacy send. `outboxify ops cut-over` closes the rows that were sent, and
- * leaves those that are not confirmed to the relay.
+ * Says in `last_error` what became of a row's legacy send. With recovery, a send closes its row. Without it,
+ * `outboxify ops cut-over` closes the rows that were sent, and leaves those that are not confirmed to the relay.
  */
 final class LegacyNotes
 {
     public const NOT_CONFIRMED = 'legacy publish: not confirmed';
     public const SENT = 'legacy publish: sent';
+    public const CANNOT_BE_CONFIRMED = 'legacy publish: cannot be confirmed';
+    public const RECOVERED = 'recovered';
+
+    /** A failed recovery adds its reason to the note. */
+    public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
 
     private const TABLE = StorageSettings::OUTBOX_TABLE;
 
@@ -34,27 +41,51 @@ final class LegacyNotes
      */
     public function withdraw(array $ids): void
     {
-        $table = $this->sql->table(self::TABLE);
+        $delete = $this->sql->deleteById(self::TABLE);
         $this->entityManager
             ->getConnection()
-            ->executeStatement("DELETE FROM $table WHERE id IN ({$this->sql->ids($ids)}) AND status <> 'sent'");
+            ->executeStatement("$delete WHERE id IN ({$this->sql->ids($ids)}) AND status <> 'sent'");
     }
 
     /**
-     * Skips the rows that a relay holds or has tried. Call it outside any transaction.
+     * Starts the grace period of rows again, and returns those that recovery has sent already. It waits for a recovery
+     * that holds one. Call it outside any transaction.
+     *
+     * @param string[] $ids
+     *
+     * @return string[]
+     */
+    public function renew(array $ids): array
+    {
+        $connection = $this->entityManager->getConnection();
+        [$table, $isListed] = [$this->sql->tableById(self::TABLE), "id IN ({$this->sql->ids($ids)})"];
+        $connection->executeStatement(
+            "UPDATE $table SET available_at = {$this->now()} WHERE $isListed AND status = 'pending'",
+        );
+        $recovered = $connection->fetchFirstColumn(
+            "SELECT {$this->sql->hex('id')} FROM $table WHERE $isListed AND last_error = ?",
+            [self::RECOVERED],
+        );
+
+        return array_map([EventId::class, 'fromHex'], $recovered);
+    }
+
+    /**
+     * Skips the rows that a relay holds, and keeps the error of one that it has tried. Call it outside any transaction.
      *
      * @param string[] $ids
      */
     public function write(array $ids, bool $wasSent): void
     {
         $connection = $this->entityManager->getConnection();
-        // By any other index, MySQL would lock rows that are not in the list, and wait for them.
-        $table = $this->sql->table(self::TABLE) . ($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
-        $isOpen =
-            "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR last_error = '" .
-            self::NOT_CONFIRMED .
-            "')";
+        $table = $this->sql->tableById(self::TABLE);
+        $hasNoError = $wasSent ? self::IS_UNCONFIRMED : "last_error = '" . self::NOT_CONFIRMED . "'";
+        $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR $hasNoError)";
         $update = "UPDATE $table SET last_error = '" . ($wasSent ? self::SENT : self::NOT_CONFIRMED) . "'";
+        if ($wasSent && RecoveryMode::recovers()) {
+            $update .= ", status = 'sent', sent_at = {$this->now()}";
+            $update .= 'on' === ScopeSwitch::readVariable('OUTBOX_CLEAR_SENT') ? ", payload = '{}'" : '';
+        }
         if (!$this->sql->isMysql()) {
             $connection->executeStatement(
                 "$update WHERE id IN (SELECT id FROM $table WHERE $isOpen {$this->sql->skipLocked()})",
@@ -73,5 +104,10 @@ final class LegacyNotes
                 );
             }
         });
+    }
+
+    private function now(): string
+    {
+        return $this->sql->now(self::TABLE, 'occurred_at');
     }
 }

@@ -4,7 +4,8 @@ import type { SymfonyTarget } from '../../symfony/place.js';
 import { renderSetting } from '../../symfony/settings.js';
 import { mustReplace, readSource } from '../../symfony/sources.js';
 
-export const NEVER_IN_FLAT = /^(?:\w+(?:Settings|Methods)\.php|README\.md|\.gitattributes|SelfTest\/.*)$/;
+export const NEVER_IN_FLAT =
+  /^(?:(?:Outbox|Storage)Settings\.php|\w+Methods\.php|README\.md|\.gitattributes|SelfTest\/.*)$/;
 
 /** The optional classes that the flat layout has whether they are used or not. */
 export const ALWAYS_IN_FLAT = /^(?:ClientCall|Testing\/\w+|Relay\/OrderedRows|Relay\/BackPressure)\.php$/;

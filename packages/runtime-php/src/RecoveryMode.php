@@ -1,0 +1,38 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime;
+
+use App\Outbox\RecoverySettings;
+
+/** @internal reads `RecoverySettings`, which a project without recovery does not have */
+final class RecoveryMode
+{
+    /** Whether the project has recovery, in either mode. */
+    public static function isPresent(): bool
+    {
+        return class_exists(RecoverySettings::class);
+    }
+
+    /** Whether a send closes its row, and only unconfirmed rows are sent later. A mistyped mode repeats no message. */
+    public static function recovers(): bool
+    {
+        return self::isPresent() && 'relay' !== RecoverySettings::MODE;
+    }
+
+    public static function keepSentDays(): int
+    {
+        return RecoverySettings::KEEP_SENT_DAYS;
+    }
+
+    /** Returns how long a row is left to the process that stored it. */
+    public static function graceMs(): int
+    {
+        $value = $_ENV['OUTBOX_RECOVERY_GRACE_MS'] ?? ($_SERVER['OUTBOX_RECOVERY_GRACE_MS'] ?? null);
+
+        return filter_var($value ?? getenv('OUTBOX_RECOVERY_GRACE_MS'), \FILTER_VALIDATE_INT, [
+            'options' => ['min_range' => 0, 'default' => 30000],
+        ]);
+    }
+}

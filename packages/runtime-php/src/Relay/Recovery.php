@@ -1,0 +1,78 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+use App\Outbox\Runtime\RecoveryMode;
+use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
+use App\Outbox\Runtime\Storage\LegacyNotes;
+use Doctrine\DBAL\Exception\DriverException;
+use Doctrine\ORM\EntityManagerInterface;
+
+/** One turn of the relay in a project that has recovery. It also closes the rows that need no send, and purges. */
+final class Recovery
+{
+    private const ROWS_PER_STATEMENT = 1000;
+    private const PURGE_INTERVAL_IN_SECONDS = 3600;
+
+    private float $purgeAt = 0;
+
+    public function __construct(
+        private Relay $relay,
+        private DoctrineOutboxRepository $table,
+        private EntityManagerInterface $entityManager,
+    ) {}
+
+    /**
+     * Returns the number of rows that it dealt with. Throws only if the database fails.
+     *
+     * @param \Closure(): bool $shouldStop asked between two messages
+     */
+    public function runBatch(RelayOptions $options, \Closure $shouldStop, bool $isLastTry = false): int
+    {
+        try {
+            $count = $options->recovers
+                ? $this->recover($options, $shouldStop, $isLastTry)
+                : $this->relay->relayBatch($options, $shouldStop, $isLastTry);
+
+            return $count + $this->purgeIfDue();
+        } catch (DriverException $error) {
+            // The connection may be lost. The next query, which may be a handler's, opens a new one.
+            $this->entityManager->getConnection()->close();
+
+            throw $error;
+        }
+    }
+
+    private function recover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int
+    {
+        // The only query while there is nothing to do.
+        $rows = $this->table->findNoted(self::ROWS_PER_STATEMENT, $options->graceMs, $this->relay->skippedTypes());
+        $routed = array_filter($rows, fn(array $row): bool => $this->relay->isKnown($row['type']));
+        $settled = array_filter(
+            $routed,
+            static fn(array $row): bool => !str_starts_with($row['note'], LegacyNotes::NOT_CONFIRMED),
+        );
+        $this->table->close(array_column($settled, 'id'), $options->clearsSent);
+        $unconfirmed = \count($routed) - \count($settled);
+        $fetched = $unconfirmed > 0 ? $this->relay->relayBatch($options, $shouldStop, $isLastTry) : 0;
+
+        return \count($rows) - $unconfirmed + $fetched;
+    }
+
+    private function purgeIfDue(): int
+    {
+        if (!RecoveryMode::isPresent() || Outages::now() < $this->purgeAt) {
+            return 0;
+        }
+        // A purge that fails, as without the right to delete, must not fail each turn.
+        $this->purgeAt = Outages::now() + self::PURGE_INTERVAL_IN_SECONDS;
+        $count = $this->table->purgeSent(self::ROWS_PER_STATEMENT, RecoveryMode::keepSentDays());
+        if (self::ROWS_PER_STATEMENT === $count) {
+            $this->purgeAt = 0;
+        }
+
+        return $count;
+    }
+}

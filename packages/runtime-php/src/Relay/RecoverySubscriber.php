@@ -1,0 +1,103 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\RecoveryMode;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
+use Psr\Container\ContainerInterface;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\HttpKernel\KernelInterface;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\Event\WorkerStartedEvent;
+use Symfony\Contracts\Service\ServiceSubscriberInterface;
+
+/** Runs recovery in a Messenger worker, between two messages. It never throws, and builds its services only there. */
+final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubscriberInterface
+{
+    /** After so long, the worker's own messages have their turn. */
+    private const TURN_IN_SECONDS = 1;
+
+    private ?RelayOptions $options = null;
+    private float $dueAt = 0;
+    private int $failures = 0;
+
+    public function __construct(
+        private ContainerInterface $services,
+        private ?KernelInterface $kernel = null,
+        private ?LoggerInterface $logger = null,
+    ) {}
+
+    public static function getSubscribedEvents(): array
+    {
+        // After AfterCommitSubscriber has written this worker's own notes.
+        return array_fill_keys([WorkerStartedEvent::class, WorkerRunningEvent::class], ['runIfDue', -2048]);
+    }
+
+    public static function getSubscribedServices(): array
+    {
+        return [Recovery::class, Relay::class, Transactions::class];
+    }
+
+    public function runIfDue(): void
+    {
+        if (Outages::now() < $this->dueAt || $this->isOff()) {
+            return;
+        }
+        try {
+            $this->options ??= $this->start();
+            $isDone = $this->takeTurn($this->options);
+            $this->failures = 0;
+            $this->dueAt = Outages::now() + ($isDone ? $this->options->idleMaxMs / 1000 : self::TURN_IN_SECONDS / 10);
+        } catch (\Throwable $error) {
+            $this->dueAt = Outages::now() + ($this->options?->outageDelay($this->failures + 1) ?? \INF);
+            if (0 === $this->failures++) {
+                $this->logger?->error('Outbox recovery cannot run in this worker: {error}', [
+                    'error' => $error->getMessage(),
+                    'exception' => $error,
+                ]);
+            }
+        }
+    }
+
+    private function isOff(): bool
+    {
+        return !RecoveryMode::isPresent() ||
+            'off' === ScopeSwitch::readVariable('OUTBOX_RECOVERY') ||
+            'test' === $this->kernel?->getEnvironment();
+    }
+
+    private function start(): RelayOptions
+    {
+        $options = RelayOptions::fromEnvironment();
+        if ('off' !== $options->leader) {
+            // A leader limits how long its session may be silent, which would cut off the worker's own handlers.
+            throw new \LogicException(
+                'With OUTBOX_LEADER, only "app:outbox:dispatch" sends. Give the workers OUTBOX_RECOVERY=off.',
+            );
+        }
+        $options->logsOutageOnce = true;
+        $this->services->get(Relay::class)->start($options);
+
+        return $options;
+    }
+
+    /** Returns false if rows are left. */
+    private function takeTurn(RelayOptions $options): bool
+    {
+        // A batch handler may keep a transaction open between two messages.
+        if (!$this->services->get(Transactions::class)->isIdle()) {
+            return true;
+        }
+        $end = Outages::now() + self::TURN_IN_SECONDS;
+        $isOver = static fn(): bool => Outages::now() >= $end;
+        do {
+            $count = $this->services->get(Recovery::class)->runBatch($options, $isOver);
+        } while ($count > 0 && !$isOver());
+
+        return 0 === $count;
+    }
+}

@@ -1,0 +1,12 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox;
+
+final class RecoverySettings
+{
+    /** 'recover' sends only messages whose own send was never confirmed. 'relay' sends all, and needs the inboxes. */
+    public const MODE = 'recover';
+    public const KEEP_SENT_DAYS = 14;
+}

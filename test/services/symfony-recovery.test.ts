@@ -1,0 +1,149 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { eventually } from './relay-kit.js';
+import { php, Shop } from './symfony-runtime/shop.js';
+import { isHere } from './target.js';
+
+const [sent, unconfirmed] = ['legacy publish: sent', 'legacy publish: not confirmed'];
+const noGrace = { OUTBOX_RECOVERY_GRACE_MS: '0' };
+
+const scoped =
+  '(fn ($message) => $this->outbox->quiet()->dualPublish([$message::class], fn () => $this->send($message)))';
+const port =
+  "(fn ($message) => $this->outbox->quiet()->dualPublish([], fn () => $this->outbox->publishThrough(EventBus::class, 'publish', [$message])))";
+/** Stores a message that the handler is about to send, and returns its envelope. */
+const unsent =
+  '(fn ($message) => $this->em->wrapInTransaction(fn () => $this->outbox->store($message, alsoSends: true)))';
+
+describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+  describe.skipIf(!php.available || !isHere[dialect])('recovery', () => {
+    let shop: Shop;
+    beforeAll(async () => {
+      shop = await Shop.create(dialect, { recovers: true });
+    });
+    beforeEach(() => shop.reset());
+    const states = async (): Promise<string[]> => (await shop.rows()).map(({ status, error }) => `${status} ${error}`);
+    const orders = (): unknown[] => shop.sent().map(({ orderId }) => orderId);
+
+    /** Runs a worker until it is idle for the first time, and returns its log. */
+    async function work(env: Record<string, string> = noGrace, ...flags: string[]): Promise<string> {
+      const args = ['messenger:consume', 'audit', '--memory-limit=1', '--sleep=0', '-v', ...flags];
+      const { code, output } = await shop.start(args, env).ended;
+      expect(code, output).toBe(0);
+      return output;
+    }
+
+    it('closes a row as soon as its message is sent, and sends the others after the grace period', async () => {
+      const during = await shop.run(`
+        ${scoped}(new OrderPlaced(1));
+        ${port}(new OrderPlaced(2));
+        $closed = $this->em->getConnection()->fetchFirstColumn('SELECT status FROM outbox');
+        ${unsent}(new OrderPlaced(3));
+        touch(getenv('WORK_DIR').'/port.down');
+        $this->attempt(fn () => ${port}(new OrderPlaced(4)));
+        unlink(getenv('WORK_DIR').'/port.down');
+        $this->store(new OrderPlaced(5));
+        return $closed;`);
+      expect(during).toEqual(['sent', 'sent']);
+      await work({ OUTBOX_RECOVERY_GRACE_MS: '3600000' });
+      await work({ ...noGrace, OUTBOX_RECOVERY: 'off' });
+      expect(orders()).toEqual([1, 2]);
+
+      await shop.age('outbox', ['available_at'], 32);
+      expect((await work({})).match(/Recovered .*OrderPlaced/g)).toHaveLength(2);
+      await work();
+      expect(orders()).toEqual([1, 2, 3, 4]);
+      const closed = [`sent ${sent}`, `sent ${sent}`, 'sent recovered', 'sent recovered'];
+      expect(await states()).toEqual([...closed, 'pending null']);
+    });
+
+    it('closes rows that need no send, leaves those without a route, and purges old ones', async () => {
+      await shop.run(`foreach (range(1, 4) as $id) ${unsent}(new OrderPlaced($id));`);
+      const where = (id: number): string => `WHERE aggregate_id = '${id}'`;
+      await shop.database.run(`
+        UPDATE outbox SET last_error = '${sent}' ${where(1)};
+        UPDATE outbox SET last_error = 'legacy publish: cannot be confirmed' ${where(2)};
+        UPDATE outbox SET last_error = '${sent}', message_type = 'OfAnotherService' ${where(3)};
+        UPDATE outbox SET status = 'sent', sent_at = '2020-01-01', occurred_at = '2020-01-01' ${where(4)}`);
+      await shop.relay({ ...noGrace, OUTBOX_CLEAR_SENT: 'on' });
+      expect(await states()).toEqual([`sent ${sent}`, 'sent legacy publish: cannot be confirmed', `pending ${sent}`]);
+      const kept = await shop.database.query("SELECT 1 FROM outbox WHERE CAST(payload AS CHAR(9)) <> '{}'");
+      expect([orders(), kept.length]).toEqual([[], 1]);
+    });
+
+    it('keeps a row eligible after a failure, and after the retry of a failed one', async () => {
+      await shop.run(`${unsent}(new OrderPlaced(1));`);
+      writeFileSync(shop.file('async.refuses'), '');
+      const env = { ...noGrace, OUTBOX_MAX_ATTEMPTS: '2', OUTBOX_RETRY_DELAY_MS: '600000' };
+      await work(env);
+      expect(await states()).toEqual([expect.stringContaining(`pending ${unconfirmed}; DomainException: Refused`)]);
+      await shop.age('outbox', ['available_at'], 600);
+      await work(env);
+      expect(await states()).toEqual([expect.stringContaining(`failed ${unconfirmed}; DomainException`)]);
+      rmSync(shop.file('async.refuses'));
+      await shop.console(['app:outbox:retry-failed']);
+      await work(env);
+      expect([orders(), await states()]).toEqual([[1], ['sent recovered']]);
+    });
+
+    it('does not send a message itself that was recovered while it waited, nor lose a late one to recovery', async () => {
+      await shop.run(
+        `
+        $recover = fn () => exec(PHP_BINARY.' bin/console app:outbox:dispatch --once 2>&1');
+        $envelope = ${unsent}(new OrderPlaced(1));
+        $recover();
+        $this->send($envelope);
+        $envelope = ${unsent}(new OrderPlaced(2));
+        $this->em->getConnection()->executeStatement("UPDATE outbox SET available_at = '2020-01-01'");
+        $this->send($envelope);`,
+        noGrace,
+      );
+      expect([orders(), await states()]).toEqual([
+        [1, 2],
+        ['sent recovered', `sent ${sent}`],
+      ]);
+      expect(await shop.database.query("SELECT 1 FROM outbox WHERE available_at > '2021-01-01'")).toHaveLength(1);
+    });
+
+    it('is shared by workers, which outlive a missing table and a broker that is down and log each once', async () => {
+      await shop.run(`foreach (range(1, 250) as $id) ${unsent}(new OrderPlaced($id));`);
+      await shop.database.run('ALTER TABLE outbox RENAME TO outbox_away');
+      writeFileSync(shop.file('async.down'), '');
+      const env = { ...noGrace, OUTBOX_BROKER_WAIT_MS: '20', OUTBOX_BROKER_WAIT_MAX_MS: '40', OUTBOX_BATCH_SIZE: '10' };
+      const workers = [1, 2].map(() => shop.start(['messenger:consume', 'audit', '--sleep=0.02', '-v'], env));
+      const logged = (text: string): number[] => workers.map((each) => each.output().split(text).length - 1);
+      const untilLogged = (text: string): Promise<unknown> =>
+        eventually(
+          () => Promise.resolve(logged(text)),
+          (counts) => !counts.includes(0),
+        );
+      try {
+        await untilLogged('recovery cannot run');
+      } finally {
+        await shop.database.run('ALTER TABLE outbox_away RENAME TO outbox');
+      }
+      await untilLogged('Cannot send to');
+      rmSync(shop.file('async.down'));
+      await eventually(states, (all) => all.every((each) => each === 'sent recovered'));
+      expect([orders().length, new Set(orders()).size]).toEqual([250, 250]);
+      expect([...logged('recovery cannot run'), ...logged('Cannot send to')]).toEqual([1, 1, 1, 1]);
+    });
+
+    it.runIf(dialect === 'postgresql')('does not run in the test environment', async () => {
+      await shop.run(`${unsent}(new OrderPlaced(1));`);
+      await work({ ...noGrace, SHOP_ENV: 'test' });
+      expect(await states()).toEqual([`pending ${unconfirmed}`]);
+    });
+
+    it('sends every stored message from the workers once `relay` has switched the mode', async () => {
+      await shop.outboxify('relay', '--force', 'no scan needed', '--write');
+      await shop.run(`${scoped}(new OrderPlaced(1)); $this->store(new OrderPlaced(2));`);
+      expect(await states()).toEqual([`pending ${sent}`, 'pending null']);
+      await work({});
+      expect([orders(), await states()]).toEqual([
+        [1, 1, 2],
+        ['sent null', 'sent null'],
+      ]);
+    });
+  });
+});
