@@ -33,7 +33,16 @@ async function enqueueAndMark(id) {
 async function announceLater(id) {
   await queue.add('lent', await db('books').where({ id }).first());
 }
-exports.other = (id) => Promise.all([findBook(id), saveAndTell(id), enqueueAndMark(id), axios.get('/')]);`;
+function sendAndTell(id) {
+  channel.sendToQueue('lent', Buffer.from(id));
+  return axios.post('/sent');
+}
+async function sendLaterAndTell(id) {
+  await db('books').where({ id }).first();
+  channel.sendToQueue('lent', Buffer.from(id));
+  await axios.post('/sent');
+}
+exports.other = (id) => Promise.all([sendLaterAndTell(id), findBook(id), saveAndTell(id), enqueueAndMark(id), axios.get('/')]);`;
 const add = "await queue.add('lent', { id });";
 const second = "await db('books').insert({ id });";
 const call = "await axios.post('/hook');";
@@ -100,6 +109,8 @@ const cases = {
     '',
     1,
   ],
+  callAfterSynchronousSend: ['await sendAndTell(id);', 'gap', "holds: 'none', sendFirst: true"],
+  callAfterLateSynchronousSend: ['sendLaterAndTell(id).catch(logger.error);', 'gap', "holds: 'none', sendFirst: true"],
   outcomeIsChecked: [
     "const isSent = await queue.add('lent', { id }).then(() => true, () => false);\n  if (!isSent) await axios.post('/lent');",
     'all-writes',
@@ -128,7 +139,7 @@ function scopeOf(patch) {
     .flatMap((file) => file.split('\n').filter((line) => line.startsWith('+')))
     .join('\n');
   return {
-    options: (added.match(/(?:defer|holds|withdraw): (?:\[.*?\]|[\w'-]+)/g) ?? []).join(', '),
+    options: (added.match(/(?:defer|holds|sendFirst|withdraw): (?:\[.*?\]|[\w'-]+)/g) ?? []).join(', '),
     commits: added.split('await commitSoFar()').length - 1,
   };
 }
@@ -237,6 +248,17 @@ it('counts a gap in the summary of a scan, and fails check only for a new one', 
   expect((await run('check')).problems).toMatchObject([
     { rule: 'stage-regression', message: expect.stringMatching(/^'plain' .* now has a gap/) },
   ]);
+});
+
+it('states the last write once an earlier one has moved out of the scope', async () => {
+  const { run, rewrite, read, write } = await project(script(head, { two: `${second}\n  ${add}` }), packages);
+  const protection = async () =>
+    (await run('scan')).findings.find(({ handler }) => handler.name === 'two').rewrite.protection;
+  await rewrite('two');
+  expect(await protection()).toBe('all-writes');
+  const [before, two] = read('src/loans.js').split('function two');
+  write('src/loans.js', `${before}function two${two.replace(save, '').replace('{\n', `{\n  ${save}\n`)}`);
+  expect(await protection()).toBe('last-write');
 });
 
 it('refuses outbox-only for code that needs the answer of the broker', async () => {

@@ -98,6 +98,14 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       expect(await kit.state()).toEqual({ ...all('a'), stored: ['a', 'b'] });
     });
 
+    it.each(Object.entries(clients))('or first, and still withdraws the row of a failed %s', async (_, send) => {
+      const options = { holds: 'none', sendFirst: true, withdraw: true };
+      failing = 'x';
+      expect(await scope(() => insert('a').then(() => send('a')), options)).toEqual({ id: 'job a' });
+      const caught = (error) => kit.state().then((state) => [error, state]);
+      expect(await scope(() => send('x').catch(caught), options)).toEqual([failure, all('a')]);
+    });
+
     it('stores synchronous sends together, and makes them before the next query', async () => {
       const work = async () => {
         await insert('a');
@@ -444,6 +452,26 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     };
     await scope(() => inTransaction('BEGIN', work), { inTransaction: false });
     await kit.expectOnly('a');
+  });
+
+  it('sends before the next statement with `sendFirst`, and stores the message even if that fails', async () => {
+    const options = { holds: 'none', sendFirst: true };
+    const work = async () => {
+      await insert('a');
+      toQueue('a');
+      const job = add('b');
+      await Promise.resolve();
+      expect(kit.sent).toEqual(['a', 'b']);
+      return job;
+    };
+    expect(await scope(work, options)).toEqual({ id: 'job b' });
+    failing = 'x';
+    const fail = async () => expect(() => toQueue('x')).toThrow(failure);
+    await scope(fail, { ...options, withdraw: true });
+    expect((await kit.state()).stored).toEqual(['a', 'b']);
+    await scope(fail, options);
+    await scope(async () => toQueue('y'), { ...options, stage: 'outbox-only' });
+    expect(await kit.state()).toEqual({ items: ['a'], stored: ['a', 'b', 'x', 'y'], sent: ['a', 'b'] });
   });
 
   it('can be switched off, traced, and put through a crash pass', async () => {

@@ -1,6 +1,7 @@
 // A publish in a quiet scope: it is stored, committed, and then made in its place.
 import { AsyncResource } from 'async_hooks';
 import type { Bus, Call, ReadRows, Send } from './capture.js';
+import { dropsSend } from './crash-pass.js';
 import { hasMethod } from './driver-types.js';
 import { reportsResult } from './legacy-send.js';
 import { findMock, lacksSettings } from './mocks.js';
@@ -49,15 +50,22 @@ export function publishQuietly(publish: Publish): unknown {
   const isSynchronous = prepared.callback === null && bus.forward === undefined && !hasMethod(result, 'then');
   // After the scope's end, nothing would wait for a synchronous send before it closes the client.
   const isLate = isSynchronous && !frame.scope.isOpen && frame.options.stage === 'dual-publish';
-  if (mock === 'mock' || isLate) return sendFirst(quiet, message, (onSent) => send(liveArgs, onSent));
+  const isFirst = sendsFirst(frame) && !quiet.isInTransaction(frame) && !rows.some(dropsSend);
+  if (mock === 'mock' || isLate || (isFirst && isSynchronous))
+    return sendFirst(quiet, message, (onSent) => send(liveArgs, onSent));
   const inContext = new AsyncResource('OutboxSend');
   const sendLater: Send = (given, onSent) => inContext.runInAsyncScope(() => outside(() => send(given, onSent)));
   const isDeferred = frame.scope.isOpen && (defers(frame, rows[0]?.type) || quiet.isInTransaction(frame));
-  if (!isDeferred && !isSynchronous) return sendInPlace(quiet, message, prepared, { ...publish, send: sendLater });
+  if (!isDeferred && !isSynchronous)
+    return sendInPlace(quiet, message, prepared, { ...publish, send: sendLater }, isFirst);
   const settle = (sent: unknown): unknown => (call.isBlock === true ? sent : (bus.settle?.(sent) ?? sent));
   quiet.add({ ...message, isDeferred, run: (onSent) => settle(sendLater(args, onSent)) });
   prepared.answerCallback();
   return result;
+}
+
+function sendsFirst({ options }: Frame): boolean {
+  return options.sendFirst === true && options.stage === 'dual-publish';
 }
 
 function defers({ options: { defer } }: Frame, type: string | undefined): boolean {
@@ -108,8 +116,14 @@ function logFailure(error: unknown): void {
 
 type Unsent = Omit<QuietMessage, 'run'>;
 
-/** Makes the call after the commit, and passes the client's result, error and callback on. */
-function sendInPlace(quiet: Quiet, message: Unsent, prepared: Prepared, { bus, call, send }: Publish): unknown {
+/** Makes the call after the commit, or at once if `isFirst`, and passes the client's result, error and callback on. */
+function sendInPlace(
+  quiet: Quiet,
+  message: Unsent,
+  prepared: Prepared,
+  { bus, call, send }: Publish,
+  isFirst: boolean,
+): unknown {
   const { callback, liveArgs, result } = prepared;
   const late = new PendingCall();
   const resolve = (): void => {
@@ -134,7 +148,7 @@ function sendInPlace(quiet: Quiet, message: Unsent, prepared: Prepared, { bus, c
       void late.withdraw().then(() => reject(error));
     }
   };
-  quiet.add({ ...message, run, caller: { resolve, reject } });
+  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject } });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
   const promise = late.toPromise((sent) => sent);
@@ -143,11 +157,28 @@ function sendInPlace(quiet: Quiet, message: Unsent, prepared: Prepared, { bus, c
   return promise;
 }
 
+/** Makes a call whose rows are not stored yet. Its note and its withdrawal wait for them. */
+function runNow(message: Unsent, run: QuietMessage['run']): QuietMessage {
+  type Hooks = Parameters<QuietMessage['run']>;
+  let give: ((hooks: Hooks) => void) | undefined;
+  const stored = new Promise<Hooks>((resolve) => (give = resolve));
+  const note = (): void => void stored.then(([onSent]) => onSent?.());
+  run(message.reportsSend === true ? note : undefined, () => stored.then(([, withdraw]) => withdraw?.()));
+  const skip = (): void => give?.([]);
+  return { ...message, run: (...hooks) => give?.(hooks), caller: { resolve: skip, reject: skip } };
+}
+
 /** Makes the call at once, and stores its rows afterwards. */
 function sendFirst(quiet: Quiet, message: Unsent, send: (onSent?: () => void) => unknown): unknown {
   let confirm: (() => void) | undefined;
   const confirmed = new Promise<void>((resolve) => (confirm = resolve));
-  const result = send(message.reportsSend === true ? confirm : undefined);
+  let result: unknown;
+  try {
+    result = send(message.reportsSend === true ? confirm : undefined);
+  } catch (error) {
+    if (message.frame.options.withdraw !== true) quiet.add({ ...message, run: (): undefined => undefined });
+    throw error;
+  }
   const late = new PendingCall();
   const resolve = (): void => late.resolve(result);
   const run: QuietMessage['run'] = (onSent, withdraw) => {

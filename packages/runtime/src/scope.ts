@@ -32,6 +32,8 @@ export interface ScopeOptions {
   readonly protection?: 'last-write' | 'gap';
   /** In a quiet scope: lets the writes after the first message commit by themselves, or all writes. */
   readonly holds?: 'until-send' | 'none';
+  /** In a quiet scope at `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
+  readonly sendFirst?: boolean;
   /** In a quiet scope: the types whose sends wait for the next send or commit, so that their rows are stored together. */
   readonly defer?: true | readonly string[];
   /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */

@@ -100,7 +100,7 @@ function protectionOf(
   const earlier = writes.filter(({ order }) => order !== 'after');
   const held = earlier.filter((write) => holds(scope, write) && joinsAtPool(handler.file, write));
   if (scope.protection === undefined || held.length === earlier.length) return scope.protection;
-  return held.length === 0 ? 'gap' : scope.protection;
+  return held.length === 0 || scope.protection === 'gap' ? 'gap' : 'last-write';
 }
 
 function holds(scope: ScopeCall, effect: Publish | Write): boolean {

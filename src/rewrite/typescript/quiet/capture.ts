@@ -14,8 +14,9 @@ import { defer, isDeferrable } from '../rules/deferral.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
 import { flowOf } from '../trace/flow.js';
 import { isPlainFunction } from '../trace/package-publish.js';
-import { describe, fileOf, isUnder, type Step } from '../trace/trace.js';
+import { describe, fileOf, isUnder, type ExternalStep, type Step } from '../trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import type { Draft } from './draft.js';
 import type { Send } from './sends.js';
 import type { Part } from './spans.js';
 import { findCompensation } from './withdraw.js';
@@ -27,7 +28,9 @@ export interface QuietScope {
 
 export function writeScope(state: ScopeState, { draft, protection, findings }: Part): QuietScope {
   const { edits, verdict, span } = state;
-  const { sends, commits, isInOuterTransaction, notice } = draft;
+  const { commits, isInOuterTransaction, notice } = draft;
+  const sendsFirst = mustSendFirst(draft);
+  const sends = sendsFirst ? draft.sends.map(sentAtOnce) : draft.sends;
   if (notice !== null) {
     edits.defer(notice.node, 'awaited');
     verdict.notes.add(
@@ -36,7 +39,8 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
   }
   for (const { node } of commits.places) edits.commitBefore(node);
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
-  for (const step of commits.stuck) placeAfterSend(state, step);
+  if (!sendsFirst || sends.some((send) => send.isInTransaction))
+    for (const step of commits.stuck.filter(countsOnSend)) placeAfterSend(state, step);
   for (const send of sends) checkSend(state, send);
   if (sends.some((send) => send.isInTransaction)) checkExpectations(state);
   const named = sends.filter(({ isScoped }) => !isScoped);
@@ -80,6 +84,7 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
     ...(commits.holds === 'all' || (commits.holds === 'none' && !hasQueries)
       ? []
       : [`holds: ${quoted(style, commits.holds)}`]),
+    ...(sendsFirst ? ['sendFirst: true'] : []),
     ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
     ...(compensation !== null || keepsPhantoms || mayRollBack ? ['withdraw: true'] : []),
     ...(isInOuterTransaction || keepsPhantoms ? [`inTransaction: ${String(!keepsPhantoms)}`] : []),
@@ -118,12 +123,25 @@ function checkCatch(state: ScopeState, { step, flow, flushAfter }: Send): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(skipped.node)) });
 }
 
-/**
- * Code that is not async cannot wait for a send, and does not today either. Only closing the client and acknowledging a message
- * count on the order of the calls.
- */
-function placeAfterSend(state: ScopeState, step: Step): void {
-  if (step.kind !== 'external' || !/^(?:broker|timer|answer|queue)$/.test(step.role)) return;
+/** A call before which no commit fits would overtake a send that waits for its row. Such a scope holds no write of its own. */
+function mustSendFirst({ commits, sends }: Draft): boolean {
+  return (
+    !commits.stuck.every((step) => countsOnSend(step) && isDeferrable(step)) &&
+    !sends.every(({ isInTransaction }) => isInTransaction)
+  );
+}
+
+/** The code gets the client's own result and error. */
+function sentAtOnce(send: Send): Send {
+  return send.isInTransaction ? send : { ...send, isSynchronous: false, isDeferred: false, flushAfter: null };
+}
+
+/** Closing the client or acknowledging a message waits for the commit where it can, so that the message is stored first. */
+function countsOnSend(step: Step): step is ExternalStep {
+  return step.kind === 'external' && /^(?:broker|timer|answer|queue)$/.test(step.role);
+}
+
+function placeAfterSend(state: ScopeState, step: ExternalStep): void {
   if (isDeferrable(step)) return defer(state, step, flowOf(step, true));
   state.verdict.refuse(
     'external-await',

@@ -53,7 +53,8 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
   for (const step of steps.filter((each) => isBarrier(state, sends, each))) {
     // A send that the code does not wait for is still under way, and a deferred one has not begun.
     const pending = sends.filter(
-      (send) => !isAwaitedBy(send, step) && send.lateWork.length === 0 && send.lostWork === null,
+      (send) =>
+        !isAwaitedBy(send, step) && send.lateWork.every((work) => isUnder(step, work)) && send.lostWork === null,
     );
     const earlier = [...writes, ...(isQuery(step) ? [] : pending.map((send) => send.step))].filter(
       (each) => mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
