@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { closedProject, kafka, nest, nestPackages, save, script } from './publish-kit.js';
+import { closedProject, kafka, nest, nestPackages, project, save, script } from './publish-kit.js';
 
 // What the generated code does at run time is in test/services/repeated-calls.test.ts.
 
@@ -207,4 +207,18 @@ exports.connects = (queue, event) => {
   expect(read('src/loans.js')).toContain("callBus('inngest.send', 0, { idIn: 'data', result: {} })");
   expect(await agree('opens')).toContain('events are lost if');
   expect(await stages()).toEqual(expect.arrayContaining(['sends dual-publish', 'opens dual-publish']));
+});
+
+test("names the partitioner that the relay's producer lacks, until it has it", async () => {
+  const head = kafka.replace('producer()', 'producer({ createPartitioner: Partitioners.LegacyPartitioner })');
+  const { agree, run, read, write } = await project(script(head, { lend: "await tell('loans', { id });" }), [
+    'kafkajs',
+  ]);
+  await agree('lend');
+  const warningOf = async (...flags: string[]) =>
+    (await run('relay', ...flags)).warnings?.find(({ code }) => code === 'producer-option')?.message;
+  expect(await warningOf('--write')).toContain('src/loans.js has `createPartitioner: Partitioners.LegacyPartitioner`');
+  const file = 'src/outbox/relay/publishers.js';
+  write(file, read(file).replace('}),', '}, { createPartitioner: Partitioners.LegacyPartitioner }),'));
+  expect(await warningOf()).toBeUndefined();
 });

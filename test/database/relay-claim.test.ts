@@ -131,7 +131,7 @@ describe.skipIf(!database.available)('the statements of the relay on a long back
       claimRows(manager, { from: cutOverAt, batchSize: 1, isFirstTry: false, exceptTypes: [] }),
     );
     const stored = (await dataSource.query(
-      'SELECT message_type AS type, aggregate_id AS "aggregateId" FROM outbox WHERE id = $1',
+      'SELECT message_type AS type, aggregate_id AS "aggregateId", last_error AS "lastError" FROM outbox WHERE id = $1',
       [row?.id],
     )) as readonly object[];
     expect(row).toMatchObject({ ...stored[0], attempts: 0, payload: expect.any(String) as string });

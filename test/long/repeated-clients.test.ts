@@ -7,7 +7,7 @@ import { startAzurite, startNatsStreaming, startNsq, startTemporal } from '../..
 import { findRepeatedClient } from '../../src/rewrite/typescript/stacks/repeated-clients.js';
 import { callBus } from '../../packages/runtime/src/buses/call.js';
 import { CallPublisher } from '../../packages/runtime/src/relay/call-publisher.js';
-import { captureRows, relayRow, routeOf } from '../services/captured-kit.js';
+import { captureRows, relayRow, routeOf, rowOfBacklog } from '../services/captured-kit.js';
 import { freshDatabase, service } from '../services/service.js';
 import { body, load, trials, type Opened } from './repeated-clients.js';
 
@@ -74,6 +74,28 @@ it.for(trials)(
       expect(await Promise.race([relay(), sleep(2_500, 'broker: no answer')]), turn).toMatch(/^broker/);
   },
 );
+
+it("adds pg-boss's throttled jobs from a backlog, and fails a row for a missing queue", async () => {
+  const client = await new (load('pg-boss'))(database.url).on('error', () => undefined).start();
+  onTestFinished(() => client.stop({ graceful: false }));
+  const relay = async (method: string, args: unknown[], ageMs: number): Promise<string> => {
+    const route = { destinations: [`boss.${method}`], findClient: () => client };
+    const call = { bus: callBus(`boss.${method}`, 1), client, method, args: () => structuredClone(args), route };
+    const row = await rowOfBacklog(call, ageMs);
+    const answers = [];
+    for (const copy of [row, row])
+      answers.push(await relayRow(new CallPublisher(() => undefined), routeOf(call), copy));
+    return answers.join();
+  };
+  await client.createQueue('throttled');
+  const seconds = 36_000;
+  for (const age of [3_000 * seconds, 2_000 * seconds]) {
+    expect(await relay('send', ['throttled', {}, { singletonSeconds: seconds }], age)).toBe('sent,sent');
+    expect(await relay('sendThrottled', ['throttled', {}, {}, seconds, 'key'], age)).toBe('sent,sent');
+  }
+  expect(await client.getQueueSize('throttled')).toBe(4);
+  expect(await relay('send', ['missing', {}], 0)).toMatch(/^message: pg-boss has no queue 'missing'/);
+});
 
 it.each([
   [

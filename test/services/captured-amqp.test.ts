@@ -148,6 +148,10 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
         publisher.publishCaptured(routeOf({ bus: amqpBus }), row ?? expect.unreachable()),
       ).rejects.toBeInstanceOf(DestinationFull);
       expect(await relayCall(publisher, publishing('missing', 'a', Buffer.from('a')))).toMatch(/^message: .*NOT_FOUND/);
+      const headers = { note: 'a'.repeat(70_000), last: 1 };
+      expect(await relayCall(publisher, publishing('captured', 'a', Buffer.from('a'), { headers }))).toMatch(
+        /^message: /,
+      );
       expect(
         await relayCall(new AmqpPublisher(`amqp://${nowhere}`), publishing('captured', 'a', Buffer.from('a'))),
       ).toMatch(/^broker: /);

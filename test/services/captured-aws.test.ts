@@ -5,6 +5,7 @@ import { SqsService } from '@ssut/nestjs-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/buses/aws.js';
 import { nestSqsBus } from '../../packages/runtime/src/buses/nestjs-sqs.js';
+import { findDestinations } from '../../packages/runtime/src/relay/destinations.js';
 import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
 import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
 import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
@@ -13,6 +14,7 @@ import {
   relayCall,
   relayRow,
   routeOf,
+  rowOfBacklog,
   sendThreeWays,
   texts,
   values,
@@ -170,6 +172,21 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
       expect(await receive(0, fifoUrl)).toEqual([]);
     });
 
+    it("does the same for messages with the caller's one id", async () => {
+      const message = {
+        QueueUrl: fifoUrl,
+        MessageBody: '{}',
+        MessageGroupId: '9',
+        MessageDeduplicationId: 'm'.repeat(128),
+      };
+      const call = { ...fifo(''), args: () => [{ ...message }] };
+      const [first, second] = [await rowOfBacklog(call, 3_600_000), await rowOfBacklog(call, 600_000)];
+      for (const row of [first, second, second])
+        expect(await relayRow(publishers.sqs, routeOf(trial), row)).toBe('sent');
+      expect(await receive(2, fifoUrl)).toHaveLength(2);
+      expect(await receive(0, fifoUrl)).toEqual([]);
+    });
+
     it('counts a delay from the original publish', async () => {
       const [row] = await captureRows(
         { ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: 'late', DelaySeconds: 600 }] },
@@ -270,6 +287,61 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
       await sendThreeWays({ ...trial, method: 'publishBatch', args: () => [batch()] }, true);
       await sendThreeWays({ ...trial, method: 'publish', args: () => [{ TargetArn: TopicArn, Message: '{}' }] }, true);
     });
+  });
+
+  it('adds the trace context as an attribute, where there is room for one', async () => {
+    const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
+    const nine = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`a${at}`, attributes().tenant]));
+    const calls = [
+      { bus: sqsBus, client: sqs, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: '{}' }] },
+      { bus: snsBus, client: sns, method: 'publish', args: () => [{ TopicArn, Message: '{}' }] },
+      {
+        bus: sqsBus,
+        client: sqs,
+        method: 'sendMessage',
+        args: () => [{ QueueUrl, MessageBody: '{}', MessageAttributes: structuredClone(nine) }],
+      },
+      { bus: snsBus, client: sns, method: 'publish', args: () => [{ TopicArn, Message: 'a'.repeat(262_100) }] },
+    ];
+    const traces: unknown[] = [];
+    for (const call of calls) {
+      const { delivery, ...row } = await rowOfBacklog(call, 0);
+      const claimed = { ...row, traceparent, storedDelivery: JSON.stringify(delivery) };
+      await findDestinations({}, Object.values(publishers), [routeOf(call)])
+        .get(row.type)
+        ?.deliver(claimed);
+      traces.push(...(await receive(1)).map((each) => Object(each['attributes']).traceparent?.StringValue));
+    }
+    expect(traces).toEqual([traceparent, traceparent, undefined, undefined]);
+  });
+
+  it('sends a body that fills the limit of SNS, although jsonb adds spaces to it', async () => {
+    const Message = JSON.stringify({ a: Array.from({ length: 120_000 }, () => 1), b: ['ü \\', ' " , '] });
+    const call = { bus: snsBus, client: sns, method: 'publish', args: () => [{ TopicArn, Message }] };
+    const row = await rowOfBacklog(call, 0);
+    expect(row.payload.length).toBeGreaterThan(262_144);
+    expect(await relayRow(publishers.sns, routeOf(call), row)).toBe('sent');
+    expect(String((await receive(1))[0]?.body)).toBe(`${Message.slice(0, -1)},"eventId":"${row.id}"}`);
+  });
+
+  it("puts an event on the bus of the client's region, with the time of its publish", async () => {
+    const [named, provided] = [
+      new EventBridge(config),
+      new EventBridge({ ...config, region: () => Promise.resolve(config.region) }),
+    ];
+    const elsewhere = new EventBridgePublisher({ ...config, region: 'us-east-1' });
+    const Entries = [{ EventBusName: 'captured', Source: 'captured', DetailType: 'a', Detail: '{}' }];
+    const call = { bus: eventBridgeBus, method: 'putEvents', args: () => [structuredClone({ Entries })] };
+    await captureRows({ ...call, client: provided }, false);
+    for (const client of [named, provided]) {
+      const row = { ...(await rowOfBacklog({ ...call, client }, 0)), occurredAt: 5_000 };
+      expect(await relayRow(elsewhere, routeOf(call), row)).toBe('sent');
+      expect(JSON.parse(String((await receive(1))[0]?.body))).toMatchObject({
+        region: config.region,
+        time: '1970-01-01T00:00:05Z',
+      });
+    }
+    await elsewhere.close();
   });
 
   it('puts events on a bus of EventBridge', async () => {

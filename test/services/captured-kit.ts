@@ -122,6 +122,12 @@ export async function relayRow(
   }
 }
 
+/** Returns the row of a call that was published so long ago, and not sent. */
+export async function rowOfBacklog(call: Call, ageMs: number): Promise<CapturedOutboxMessage> {
+  const [row = expect.unreachable()] = await captureRows(call, false);
+  return { ...row, occurredAt: Date.now() - ageMs };
+}
+
 /** Captures a call without sending it, and gives its one row to the publisher. */
 export async function relayCall(publisher: Publisher, call: Call): Promise<string> {
   const [row] = await captureRows(call, false);

@@ -14,6 +14,7 @@ import {
   relayCall,
   relayRow,
   routeOf,
+  rowOfBacklog,
   sendThreeWays,
   takeFrom,
   type Arrival,
@@ -113,6 +114,15 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
       expect(await takeStored()).toMatchObject([{ headers: { tenant: ['north', 'south'] } }]);
       const { relayed } = await sendThreeWays(stored(() => ['captured.stored', 'a', { msgID: 'mine' }]));
       expect(relayed).toMatchObject([{ headers: { 'Nats-Msg-Id': ['mine'] } }]);
+    });
+
+    it("stores the messages of a backlog that have the caller's one id, if they were published far apart", async () => {
+      const call = stored(() => ['captured.stored', 'a', { msgID: 'mine' }]);
+      const [first, second] = [await rowOfBacklog(call, 3_600_000), await rowOfBacklog(call, 600_000)];
+      const noted = { ...(await rowOfBacklog(call, 300_000)), lastError: 'legacy publish: sent' };
+      for (const row of [first, second, second, noted])
+        expect(await relayRow(publisher, routeOf(call), row)).toBe('sent');
+      expect(await takeStored()).toHaveLength(2);
     });
 
     it("leaves the id out of a message that fills the server's limit", async () => {

@@ -67,6 +67,13 @@ it.each(values.filter(([, body]) => typeof body() === 'object'))('publishes %s a
   await sendThreeWays({ ...trial, idOf, method: 'publishJSON', args: () => [body()] }, hasId);
 });
 
+it("publishes to the project of the service's client", async () => {
+  const central = new PubSub({ ...config, projectId: 'central' });
+  const { relayed } = await sendThreeWays({ ...trial, client: central.topic('orders'), args: () => [{ json: {} }] });
+  await central.close();
+  expect(relayed).toMatchObject([{ topic: 'projects/central/topics/orders' }]);
+});
+
 it("publishes attributes alone to another project's topic, and adds none to a hundred", async () => {
   const attributes = () => Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`a${at}`, 'a']));
   const { relayed } = await sendThreeWays({

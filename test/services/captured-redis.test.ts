@@ -18,6 +18,7 @@ import {
   relayCall,
   relayRow,
   routeOf,
+  rowOfBacklog,
   sendThreeWays,
   takeFrom,
   texts,
@@ -248,6 +249,58 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
       };
       expect(await relayAfter(40_000)).toSatisfy((delay: number) => delay > 10_000 && delay <= 20_000);
       expect(await relayAfter(90_000)).toBe(0);
+    });
+
+    const relayBacklog = async (options: object, agesMs: number[], lastError?: string): Promise<unknown[]> => {
+      const rows = await Promise.all(
+        agesMs.map((age, n) =>
+          rowOfBacklog(
+            trial('add', () => [`n${n}`, {}, options]),
+            age,
+          ),
+        ),
+      );
+      const answers = await Promise.all(
+        rows.map((row) => relayRow(publisher, routeOf({ bus }), { ...row, lastError: lastError ?? null })),
+      );
+      expect(new Set(answers)).toEqual(new Set(['sent']));
+      return (await receive()).map(({ name }) => name);
+    };
+
+    it("adds the jobs of a backlog that the caller's id would have let through on time", async () => {
+      const ages = [7_200_000, 3_600_000, 1_800_000];
+      const option = bus === bullBus ? 'debounce' : 'deduplication';
+      const all = ['n0', 'n1', 'n2'];
+      expect(await relayBacklog({ jobId: 'sync', removeOnComplete: true }, ages)).toEqual(all);
+      expect(await relayBacklog({ [option]: { id: 'sync', ttl: 600_000 } }, ages)).toEqual(all);
+      if (bus === bullmqBus) expect(await relayBacklog({ deduplication: { id: 'sync' } }, ages)).toEqual(all);
+    });
+
+    it('leaves it to the queue to drop a job whose id would have been taken on time too', async () => {
+      expect(await relayBacklog({ jobId: 'once' }, [7_200_000, 3_600_000])).toEqual(['n0']);
+      expect(await relayBacklog({ jobId: 'later', removeOnComplete: true, delay: 600_000 }, [9_000, 5_000])).toEqual([
+        'n0',
+      ]);
+      const row = await rowOfBacklog(
+        trial('add', () => ['again', {}, { jobId: 'sync', removeOnComplete: true }]),
+        60_000,
+      );
+      for (const copy of [row, row]) await relayRow(publisher, routeOf({ bus }), copy);
+      expect(await receive()).toMatchObject([{ id: 'sync' }]);
+    });
+
+    it('does not bring back a job that the service has sent, and that may have been dropped or cancelled', async () => {
+      const sent = 'legacy publish: sent';
+      for (const options of [{ jobId: 'reminder' }, { delay: 60_000 }, { debounce: { id: 'a' } }])
+        expect(await relayBacklog(options, [0], sent)).toEqual([]);
+      expect(await relayBacklog({}, [0], sent)).toEqual(['n0']);
+      expect(await relayBacklog({ jobId: 'reminder' }, [0], 'legacy publish: not confirmed')).toEqual(['n0']);
+    });
+
+    it.runIf(bus === bullmqBus)("makes one job of both copies where 'add' ignores 'repeat'", async () => {
+      const [row] = await captureRows(trial('add', () => ['digest', {}, { repeat: { every: 3_600_000 } }]));
+      await relayRow(publisher, routeOf({ bus }), row ?? expect.unreachable());
+      expect(await receive()).toMatchObject([{ id: row?.id }]);
     });
 
     it('blames a server that is absent or silent, and not the job', async () => {

@@ -1,12 +1,13 @@
 import { ServiceBusClient } from '@azure/service-bus';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { serviceBusBus } from '../../packages/runtime/src/buses/service-bus.js';
 import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
 import { captureRows, relayCall, sendThreeWays, values, type Arrival } from './captured-kit.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 
 const server = new FakeServiceBus();
-const address = `Endpoint=sb://127.0.0.1:${await server.listen()};SharedAccessKeyName=name;SharedAccessKey=key;UseDevelopmentEmulator=true`;
+const port = await server.listen();
+const address = `Endpoint=sb://127.0.0.1:${port};SharedAccessKeyName=name;SharedAccessKey=key;UseDevelopmentEmulator=true`;
 const client = new ServiceBusClient(address);
 const publisher = new ServiceBusPublisher(address);
 afterAll(async () => {
@@ -67,6 +68,17 @@ it('sends a message that fits only by itself, not as a batch', async () => {
   const message = () => ({ body: 'a', applicationProperties: { note: 'a'.repeat(150_000) } });
   await expect(sender.sendMessages([message()])).rejects.toThrow();
   await sendThreeWays({ ...trial, args: () => [message()] });
+});
+
+it('signs in with a namespace and a credential', async () => {
+  const getToken = vi.fn(() => Promise.resolve({ token: 'test', expiresOnTimestamp: Date.now() + 3_600_000 }));
+  // Only this suffix makes the client speak to the stand-in without TLS.
+  const namespace = `127.0.0.1:${port}/;UseDevelopmentEmulator=true;Unused=`;
+  const signedIn = new ServiceBusPublisher(namespace, { getToken });
+  expect(await relayCall(signedIn, { ...trial, args: () => [{ body: {} }] })).toBe('sent');
+  await signedIn.close();
+  expect(await receive()).toHaveLength(1);
+  expect(getToken).toHaveBeenCalled();
 });
 
 it('refuses a batch object, and fails a row for a missing entity', async () => {

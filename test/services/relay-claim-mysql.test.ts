@@ -23,6 +23,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
       await at.run(
         `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at) VALUES ${Array.from({ length: 5_000 }, (_, index) => row(index + 1)).join(', ')}`,
       );
+      await at.run("UPDATE outbox SET last_error = 'legacy publish: sent' WHERE aggregate_id = '1'");
       await at.run('ANALYZE TABLE outbox');
       const dataSource = await new DataSource({ type: dialect, url: at.url }).initialize();
       const claim = (work: (ids: readonly string[]) => Promise<unknown>): Promise<unknown> =>
@@ -45,6 +46,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
           payload: '{}',
           storedDelivery: null,
           attempts: 0,
+          lastError: 'legacy publish: sent',
           occurredAt: expect.any(Number) as number,
         });
         await claim(async (first) => {

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import mongoose from 'mongoose';
+import mysql from 'mysql2/promise';
 import { expect, it, onTestFinished } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf } from '../../src/sql/tables.js';
@@ -76,7 +77,13 @@ it.skipIf(!postgres.available || !mariadb.available).each([
     stdout: expect.stringMatching(/OUTBOX_RETENTION_DAYS is '1'[^]*INBOX_MESSAGE_DAYS is not set/),
   });
   expect(await left()).toEqual(before);
-  expect(purge(window)).toMatchObject({ status: 0, stdout: expect.stringContaining('"rows":5001') });
+  // A subscriber holds its record during all its work.
+  const subscriber = dialect === 'mariadb' ? await mysql.createConnection(at.url) : null;
+  await subscriber?.beginTransaction();
+  await subscriber?.query(`INSERT INTO inbox (event_id, consumer) VALUES (${id}, 'old')`);
+  const purged = purge(window);
+  await subscriber?.end();
+  expect(purged).toMatchObject({ status: 0, stdout: expect.stringContaining('"rows":5001') });
   expect(await left()).toEqual(kept);
 });
 

@@ -25,6 +25,10 @@ export interface Delivery {
   readonly prefix?: string;
   /** Where the service's client sent it, if the client tells. The relay sends it nowhere else. */
   readonly server?: RedisServer;
+  /** The region of the service's AWS client. The relay sends to that one. */
+  readonly region?: string;
+  /** The project of the service's Pub/Sub client, in which a topic's short name counts. */
+  readonly project?: string;
   /** Routing key, job name or detail type. */
   readonly name?: string;
   /** Partition key, ordering key or message group. */

@@ -37,6 +37,7 @@ import type { Project } from '../project.js';
 import { recordFiles } from '../update/record.js';
 import { describeOrder, findOrderedKinds } from './order.js';
 import { assertParts, possibleParts } from './parts.js';
+import { findProducerOptions } from './producer-options.js';
 import { chooseTransports, findPeers } from './transports.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
@@ -206,7 +207,10 @@ export async function generateRelay(
               message: `'${publishersFile}' has no list of publishers to add to. Add by hand, the last of it to what createPublishers answers:\n${[...lines.flatMap(({ imports }) => imports), ...lines.flatMap(({ entries }) => entries)].join('\n')}`,
             },
           ],
-    warnings: describeOrder(orderedKinds, isOrdered),
+    warnings: [
+      ...describeOrder(orderedKinds, isOrdered),
+      ...findProducerOptions(workspace, service, extended ?? own ?? first),
+    ],
     steps: stepsFor({
       settings: settingsIn(extended ?? first),
       missing: [...new Set(needed)].filter((name) => !packages.has(name)),

@@ -27,20 +27,25 @@ const orderedKinds: readonly OrderedKind[] = [
 /** Returns the kinds of ordered destination, such as `Kafka keys`, on which the service's subscribers may rely. */
 export function findOrderedKinds(
   workspace: Workspace,
-  { root, outbox, runtime = outbox }: ServiceConfig,
+  service: ServiceConfig,
   routes: readonly Pick<RouteEntry, 'transport'>[],
 ): readonly string[] {
-  const isGenerated = (file: string): boolean =>
-    (isInFolder(file, outbox) || isInFolder(file, runtime)) && !file.startsWith(`${outbox}/routes`);
-  const files = [root, ...librariesOf(workspace, root)]
-    .flatMap((folder) => filesIn(workspace, folder))
-    .filter((file) => /\.(?:[cm]?[jt]sx?|php|ya?ml)$/.test(file) && !isOfTests(file) && !isGenerated(file));
+  const files = ownSources(workspace, service);
   // Symfony keeps the address of a transport there.
-  files.push(...['.env', '.env.dist', '.env.prod'].map((name) => joinPath(root, name)));
+  files.push(...['.env', '.env.dist', '.env.prod'].map((name) => joinPath(service.root, name)));
   const used = orderedKinds
     .filter(({ transports }) => routes.some(({ transport }) => transports.includes(transport ?? '')))
     .filter(({ sign }) => sign === undefined || files.some((file) => sign.test(workspace.read(file) ?? '')));
   return [...new Set(used.map(({ name }) => name))];
+}
+
+/** Returns the code and configuration of a service and its libraries: with its routes, without tests and other generated code. */
+export function ownSources(workspace: Workspace, { root, outbox, runtime = outbox }: ServiceConfig): string[] {
+  const isGenerated = (file: string): boolean =>
+    (isInFolder(file, outbox) || isInFolder(file, runtime)) && !file.startsWith(`${outbox}/routes`);
+  return [root, ...librariesOf(workspace, root)]
+    .flatMap((folder) => filesIn(workspace, folder))
+    .filter((file) => /\.(?:[cm]?[jt]sx?|php|ya?ml)$/.test(file) && !isOfTests(file) && !isGenerated(file));
 }
 
 /** Says that the relay keeps the order by default, or else how to turn that on. */

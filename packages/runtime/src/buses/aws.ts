@@ -1,5 +1,6 @@
 import { createHash } from 'crypto';
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../capture.js';
+import { regionOf } from './aws-region.js';
 import { contentWithId, idBytes, parseObject, storeContent } from './body.js';
 import { hashHeader, idForBody, keepsHeader, ownId } from './event-id.js';
 import {
@@ -39,7 +40,7 @@ export const snsBus: Bus = {
 
 /**
  * `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client.
- * `EndpointId` is not stored: the relay sends to the bus in its own region.
+ * `EndpointId` is not stored: the relay sends to the bus in the client's region.
  */
 export const eventBridgeBus: Bus = {
   transport: 'eventbridge',
@@ -68,7 +69,7 @@ interface RequestShape {
 }
 
 /** A command is recognised by its input, because bundlers rename classes. */
-function readRequest({ method, args }: ClientCall, newId: () => string, shape: RequestShape): CapturedCall {
+function readRequest({ client, method, args }: ClientCall, newId: () => string, shape: RequestShape): CapturedCall {
   const request = snapshot(fieldsOf(method === 'send' ? fieldsOf(args[0])['input'] : args[0]));
   const isBatch = shape.list in request;
   const entries = isBatch ? listOf(request[shape.list], `'${shape.list}'`).map(fieldsOf) : [request];
@@ -87,10 +88,15 @@ function readRequest({ method, args }: ClientCall, newId: () => string, shape: R
   const answer = { $metadata: {}, ...toAnswer(read, isBatch, shape) };
   const rest = answerCallback(args, answer).slice(1);
   return {
-    messages: read.map(({ message }) => message),
+    messages: read.map(({ message }) => inRegionOf(client, message)),
     args: [method === 'send' ? withInput(args[0], input) : input, ...rest],
     result: Promise.resolve(answer),
   };
+}
+
+export function inRegionOf(client: unknown, message: CapturedMessage): CapturedMessage {
+  const region = regionOf(client);
+  return { ...message, delivery: { ...message.delivery, ...(region === undefined ? {} : { region }) } };
 }
 
 function withInput(command: unknown, input: unknown): unknown {

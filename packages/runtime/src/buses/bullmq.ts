@@ -21,6 +21,7 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
       prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
       server: serverOf(redisOf(client)),
       defaults: fieldsOf(client['jobsOpts']),
+      ignoresRepeat: client['backend'] !== undefined,
     };
     const read = ({ name, data = {}, opts }: Fields): ReadJob => readJob(queue, { name, data, opts }, newId());
     if (call.method === 'add') {

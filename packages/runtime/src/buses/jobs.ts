@@ -12,6 +12,8 @@ export interface QueueSettings {
   readonly prefix: unknown;
   readonly server?: Envelope['server'];
   readonly defaults: Fields;
+  /** Set if `add` ignores the option `repeat`, as in BullMQ 6. */
+  readonly ignoresRepeat?: boolean;
   /** Returns the id under which the queue stores a job, if that is not its `jobId`. */
   readonly storedId?: (jobId: unknown, data: unknown) => unknown;
 }
@@ -39,7 +41,7 @@ export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
   const { isQuiet, isAnswered } = sending();
   const given = withoutCopiedId(snapshot(fieldsOf(job.opts)));
   const { delay, ...options } = { ...snapshot(queue.defaults), ...given } as Fields;
-  const repeats = Boolean(options['repeat']);
+  const repeats = Boolean(options['repeat']) && queue.ignoresRepeat !== true;
   const keepsJobId = repeats || (isAnswered && !isCopiedId(given['jobId']));
   const jobId = keepsJobId ? given['jobId'] : ownId(given['jobId'] || undefined, id);
   const ids = isQuiet && !repeats ? { eventId: id, eventFor: `${toText(queue.name)}/${toText(job.name)}` } : {};

@@ -12,6 +12,7 @@ export interface Envelope {
   readonly prefix?: unknown;
   /** Spelled out, because an older `delivery` file has no type for it. */
   readonly server?: { readonly address?: string; readonly database: number } | undefined;
+  readonly project?: string | undefined;
   readonly name?: unknown;
   readonly key?: unknown;
   readonly headers?: Fields | undefined;
@@ -22,11 +23,12 @@ export interface Envelope {
 
 /** Builds the row's part of a message. */
 export function toMessage(id: string, { payload, ...body }: StoredBody, envelope: Envelope): CapturedMessage {
-  const { destination, prefix, server, name, key, headers, options, dueAt, hashedAt } = envelope;
+  const { destination, prefix, server, project, name, key, headers, options, dueAt, hashedAt } = envelope;
   const delivery: Delivery = {
     destination: checkedName('destination', destination),
     ...(prefix === undefined || prefix === '' ? {} : { prefix: checkedName('prefix', prefix) }),
     ...(server === undefined ? {} : { server }),
+    ...(project === undefined ? {} : { project }),
     ...(name === undefined ? {} : { name: checkedName('name', name) }),
     ...storeKey(key),
     ...(isEmpty(headers) ? {} : { headers: pack(headers) as Fields }),

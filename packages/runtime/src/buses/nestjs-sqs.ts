@@ -1,5 +1,5 @@
 import type { Bus } from '../capture.js';
-import { hasRoomForIds, readSqsEntry } from './aws.js';
+import { hasRoomForIds, inRegionOf, readSqsEntry } from './aws.js';
 import { toJson } from './body.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf } from './message.js';
 import { snapshot } from './snapshot.js';
@@ -12,7 +12,7 @@ export const nestSqsBus: Bus & { readonly clientFields: readonly string[] } = {
   read(call, newId) {
     assertMethod('nestSqsBus', call, ['send']);
     const [name, payload] = call.args;
-    const queueUrl = queueUrlOf(clientOf('nestSqsBus', call), name);
+    const { queueUrl, sqs } = producerOf(clientOf('nestSqsBus', call), name);
     const entries = [payload].flat().map(fieldsOf).map(toEntry);
     const fits = hasRoomForIds(entries, 'MessageBody');
     const read = entries.map((entry) => {
@@ -21,17 +21,17 @@ export const nestSqsBus: Bus & { readonly clientFields: readonly string[] } = {
     });
     const sent = read.map((each) => fromEntry(each.sent));
     return {
-      messages: read.map(({ message }) => message),
+      messages: read.map(({ message }) => inRegionOf(sqs, message)),
       args: [name, Array.isArray(payload) ? sent : sent[0]],
       result: Promise.resolve(read.map((each) => ({ Id: each.sent['Id'], MessageId: each.message.id }))),
     };
   },
 };
 
-function queueUrlOf({ producers }: Fields, name: unknown): string {
-  const { queueUrl } = fieldsOf(producers instanceof Map ? producers.get(name) : undefined);
+function producerOf({ producers }: Fields, name: unknown): { readonly queueUrl: string; readonly sqs: unknown } {
+  const { queueUrl, sqs } = fieldsOf(producers instanceof Map ? producers.get(name) : undefined);
   if (typeof queueUrl !== 'string') throw cannotStore(`SqsService has no producer '${String(name)}' with a queue URL`);
-  return queueUrl;
+  return { queueUrl, sqs };
 }
 
 /** The fields of the package's messages, and their names in SQS. */

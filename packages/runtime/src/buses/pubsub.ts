@@ -11,10 +11,13 @@ import {
   headersWithId,
   toMessage,
 } from './message.js';
+import type { Envelope } from './message.js';
 import { isObject } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
 const maxAttributes = 100;
+/** What a client has until it has found its project in the environment. */
+const unknownProject = '{{projectId}}';
 
 /** `publishMessage`, `publish` and `publishJSON` of a Topic of Google Cloud Pub/Sub. */
 export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
@@ -22,7 +25,7 @@ export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
   clientFields: ['name'],
   read(call, newId) {
     assertMethod('pubSubBus', call, ['publishMessage', 'publish', 'publishJSON']);
-    const destination = topicOf(clientOf('pubSubBus', call));
+    const topic = topicOf(clientOf('pubSubBus', call));
     const [first, second] = call.args;
     const bodyField = call.method === 'publish' ? 'data' : 'json';
     const given = call.method === 'publishMessage' ? fieldsOf(first) : { [bodyField]: first, attributes: second };
@@ -32,7 +35,7 @@ export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
     const { body, content } = readBody(given, room > 0 ? idForBody(id) : id, id);
     const attributes = room > 0 ? headersWithId(own, id, room > 1 ? (content ?? '') : undefined) : { ...own };
     const message = toMessage(id, storeContent(content), {
-      destination,
+      ...topic,
       key: given['orderingKey'] || undefined,
       headers: attributes,
     });
@@ -58,10 +61,13 @@ function readBody(
   return { body: { data: content }, content };
 }
 
-/** Returns the short name of a topic in the client's own project, and the full name of any other. */
-function topicOf({ name, pubsub }: Fields): unknown {
+/** A topic in the client's own project goes by its short name, and any other by its full name. */
+function topicOf({ name, pubsub }: Fields): Pick<Envelope, 'destination' | 'project'> {
   const [, project, topic] = /^projects\/([^/]+)\/topics\/(.+)$/.exec(String(name)) ?? [];
-  return project === '{{projectId}}' || (project !== undefined && project === fieldsOf(pubsub)['projectId'])
-    ? topic
-    : name;
+  const { projectId } = fieldsOf(pubsub);
+  if (project === undefined || (project !== unknownProject && project !== projectId)) return { destination: name };
+  return {
+    destination: topic,
+    project: typeof projectId === 'string' && projectId !== unknownProject ? projectId : undefined,
+  };
 }

@@ -54,7 +54,7 @@ export class AmqpChannel {
       } catch (error) {
         this.removeCallback(onConfirm);
         // Options that can't be encoded are the message's fault; a channel that is closed is not.
-        settle(error instanceof TypeError ? error : new BrokerFault(reasonOf(error)));
+        settle(error instanceof TypeError || error instanceof RangeError ? error : new BrokerFault(reasonOf(error)));
       }
     });
   }

@@ -1,6 +1,6 @@
-import type { Delivery } from '../delivery.js';
 import type { MessageKey, TextFields } from '../route-types.js';
 import { headersOf, optionsOf, without } from './captured.js';
+import { idForWindow } from './late-ids.js';
 import { keyOf } from './message-key.js';
 import type { CapturedOutboxMessage, OutboxMessage } from './publisher.js';
 
@@ -28,30 +28,30 @@ export function toAwsEntry(
 }
 
 /** The entry as the service passed it, without its body. */
-export function toCapturedAwsEntry({ id, delivery }: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
+export function toCapturedAwsEntry(message: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
+  const { id, delivery } = message;
   const options = without(optionsOf(delivery), 'target');
   const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
   return {
     ...options,
     ...attributes,
-    ...lateDeduplication(delivery),
+    ...lateDeduplication(message),
     ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }),
     Id: id,
   };
 }
 
 const deduplicationMs = 300_000;
-const lateAfterMs = 30_000;
 
-/**
- * AWS drops a message whose hash it has seen in the last five minutes. In a backlog, that would hit equal messages that were
- * published hours apart. So the id of a late message also names the five minutes in which it was published.
- */
-function lateDeduplication({ hashedAt, options }: Delivery): Pick<AwsEntry, 'MessageDeduplicationId'> {
-  if (hashedAt === undefined || Date.now() - hashedAt < lateAfterMs) return {};
-  return {
-    MessageDeduplicationId: `${String(options?.['MessageDeduplicationId'])}-${Math.floor(hashedAt / deduplicationMs)}`,
-  };
+/** AWS remembers an id for five minutes. The event's own id is on no other message, so it stays. */
+function lateDeduplication({
+  id,
+  occurredAt,
+  delivery,
+}: CapturedOutboxMessage): Pick<AwsEntry, 'MessageDeduplicationId'> {
+  const given = delivery.options?.['MessageDeduplicationId'];
+  if (typeof given !== 'string' || given === id) return {};
+  return { MessageDeduplicationId: idForWindow(given, delivery.hashedAt ?? occurredAt, deduplicationMs) };
 }
 
 /** Whether a topic or queue keeps the order of each group. */

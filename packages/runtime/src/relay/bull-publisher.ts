@@ -1,7 +1,7 @@
 import * as bullPackage from 'bull';
 import type { CapturedRoute, RedisServer } from '../delivery.js';
 import type { Route } from '../route-types.js';
-import { jobOptionsOf, valueOf } from './captured.js';
+import { addCapturedJob } from './captured-jobs.js';
 import { Connection } from './connection.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
@@ -49,10 +49,9 @@ export class BullPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, prefix = 'bull', name = '__default__' } = message.delivery;
-    const data = valueOf(message);
     const queue = await this.connectionOf(destination, prefix).get();
     try {
-      await queue.add(name, data, jobOptionsOf(message.delivery));
+      await addCapturedJob(queue, name, message);
     } catch (error) {
       if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
       // Bull refuses options before it asks the server; when that still answers, the job is at fault.

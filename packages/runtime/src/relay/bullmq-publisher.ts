@@ -1,19 +1,12 @@
 import { Queue } from 'bullmq';
-import type { JobsOptions } from 'bullmq';
 import type { CapturedRoute, RedisServer } from '../delivery.js';
 import type { Route } from '../route-types.js';
-import { jobOptionsOf, valueOf } from './captured.js';
+import { addCapturedJob } from './captured-jobs.js';
 import { Connection } from './connection.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 import { parseRedisUrl, serverAt } from './redis-address.js';
 import { toRedisFault } from './redis-fault.js';
-
-interface Job {
-  readonly name: string;
-  readonly data: unknown;
-  readonly options: JobsOptions;
-}
 
 /** Adds jobs to queues of BullMQ. The id of the job is that of the event: as long as the job is kept, a copy of it is none. */
 export class BullmqPublisher implements Publisher {
@@ -39,11 +32,9 @@ export class BullmqPublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'bullmq') throw new Error(`'${message.type}' does not go to a queue of BullMQ`);
     const data: unknown = JSON.parse(message.payload);
-    await this.add(this.connectionOf(route.queue, this.prefix), {
-      name: route.name,
-      data,
-      options: { ...route.options, jobId: message.id },
-    });
+    await this.add(this.connectionOf(route.queue, this.prefix), (queue) =>
+      queue.add(route.name, data, { ...route.options, jobId: message.id }),
+    );
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -52,17 +43,13 @@ export class BullmqPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, prefix = this.prefix, name = '' } = message.delivery;
-    await this.add(this.connectionOf(destination, prefix), {
-      name,
-      data: valueOf(message),
-      options: jobOptionsOf(message.delivery),
-    });
+    await this.add(this.connectionOf(destination, prefix), (queue) => addCapturedJob(queue, name, message));
   }
 
-  private async add(connection: Connection<Queue>, { name, data, options }: Job): Promise<void> {
+  private async add(connection: Connection<Queue>, add: (queue: Queue) => Promise<unknown>): Promise<void> {
     const queue = await connection.get();
     try {
-      await queue.add(name, data, options);
+      await add(queue);
     } catch (error) {
       if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
       // BullMQ refuses options before it asks the server; when that still answers, the job is at fault.

@@ -1,6 +1,7 @@
 import type { CapturedRoute, FindDependency } from '../delivery.js';
 import { toCallFault } from './call-fault.js';
 import { optionsOf, valueOf } from './captured.js';
+import { checkUnstoredJob, isPgBossSend, withLateKey } from './pg-boss-call.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, Publisher } from './publisher.js';
 
@@ -40,12 +41,14 @@ export class CallPublisher implements Publisher {
     if (!Array.isArray(args)) throw new TypeError("its delivery has no list of 'args'");
     const given = args.map((each: unknown, at) => (at === bodyAt ? valueOf(message) : each));
     const client = await this.clientOf(route);
-    const method: unknown = Reflect.get(client, destination.slice(destination.lastIndexOf('.') + 1));
+    const name = destination.slice(destination.lastIndexOf('.') + 1);
+    const method: unknown = Reflect.get(client, name);
     if (typeof method !== 'function') throw new TypeError(`the client has no method for '${destination}'`);
     try {
-      await (hasCallback === true
-        ? untilCallback((done) => Reflect.apply(method, client, [...given, done]))
-        : Reflect.apply(method, client, given));
+      if (hasCallback === true) await untilCallback((done) => Reflect.apply(method, client, [...given, done]));
+      else if (!isPgBossSend(client, name)) await Reflect.apply(method, client, given);
+      else if ((await Reflect.apply(method, client, withLateKey(name, given, message))) === null)
+        await checkUnstoredJob(client, given, message);
     } catch (error) {
       throw toCallFault(error);
     }

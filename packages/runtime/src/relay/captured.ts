@@ -1,4 +1,5 @@
 import type { Delivery, Escaped } from '../delivery.js';
+import { compactJson } from './compact-json.js';
 import type { CapturedOutboxMessage } from './publisher.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -6,7 +7,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 /** Returns the body of a captured message as the broker gets it, or null if it has none. */
 export function contentOf({ payload, delivery: { encoding } }: CapturedOutboxMessage): Buffer | null {
   if (encoding === 'none') return null;
-  if (encoding === 'json') return Buffer.from(payload);
+  if (encoding === 'json') return Buffer.from(compactJson(payload));
   const text: unknown = JSON.parse(payload);
   if (typeof text !== 'string' || (encoding !== 'text' && encoding !== 'base64'))
     throw new TypeError(`its payload does not have the encoding '${String(encoding)}'`);

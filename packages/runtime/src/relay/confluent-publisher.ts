@@ -32,10 +32,12 @@ export class ConfluentPublisher implements Publisher {
   });
 
   private readonly config: KafkaJS.CommonConstructorConfig;
+  private readonly producerConfig: KafkaJS.ProducerConstructorConfig;
 
-  /** What the service gives to `new Kafka(…)`. */
-  constructor(config: KafkaJS.CommonConstructorConfig) {
+  /** What the service gives to `new Kafka(…)`, and the compression and partitioner that it gives to `kafka.producer(…)`. */
+  constructor(config: KafkaJS.CommonConstructorConfig, producerConfig: KafkaJS.ProducerConstructorConfig = {}) {
     this.config = config;
+    this.producerConfig = producerConfig;
   }
 
   brokerOf(route: Route): string | null {
@@ -82,6 +84,7 @@ export class ConfluentPublisher implements Publisher {
       ...config,
       ...(kafkaJS && { kafkaJS: { logLevel: KafkaJS.logLevel.NOTHING, ...kafkaJS } }),
     }).producer({
+      ...this.producerConfig,
       'enable.idempotence': true,
       'message.timeout.ms': 4_500,
       'topic.metadata.propagation.max.ms': 1_000,

@@ -3,6 +3,7 @@ import type { CapturedRoute, Delivery, RedisServer } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { untraced } from '../trace-context.js';
 import type { ClaimedRow } from './claimed-row.js';
+import { compactJson } from './compact-json.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
 import { withTrace, withTracedHeaders } from './traced-route.js';
 
@@ -66,7 +67,13 @@ function findDestination(route: Route, publishers: readonly Publisher[]): Destin
       return {
         broker,
         publisher,
-        deliver: (message) => untraced(() => publisher.publish(withTrace(route, message.traceparent), message)),
+        deliver: (message) =>
+          untraced(() =>
+            publisher.publish(withTrace(route, message.traceparent), {
+              ...message,
+              payload: compactJson(message.payload),
+            }),
+          ),
       };
   }
   throw new Error(`no publisher in publishers.ts serves the transport '${route.transport}'.`);
@@ -81,7 +88,7 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
       untraced(() =>
         publishCaptured(route, {
           ...message,
-          delivery: withTracedHeaders(route, deliveryOf(message), message.traceparent),
+          delivery: withTracedHeaders(route, deliveryOf(message), message.traceparent, message.payload),
         }),
       );
     return { broker, publisher, route, deliver, server: publisher.server?.() };

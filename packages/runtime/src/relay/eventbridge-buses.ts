@@ -2,6 +2,7 @@ import { performance } from 'perf_hooks';
 import { DescribeEventBusCommand } from '@aws-sdk/client-eventbridge';
 import type { EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import { inTime, toAwsFault } from './aws-answers.js';
+import type { Address } from './aws-regions.js';
 import type { Answer } from './gathering.js';
 import type { Log } from './log.js';
 
@@ -16,31 +17,31 @@ export class EventBuses {
   private readonly running = new Map<string, Promise<Answer>>();
   private readonly warned = new Set<string>();
 
-  private readonly client: EventBridgeClient;
   private readonly log: Log;
 
-  constructor(client: EventBridgeClient, log: Log) {
-    this.client = client;
+  constructor(log: Log) {
     this.log = log;
   }
 
   /** Returns why no event may be put on the bus now, or null. */
-  async check(bus: string): Promise<Answer> {
-    if (bus === 'default' || performance.now() < (this.nextCheckAt.get(bus) ?? 0)) return null;
-    const result = this.running.get(bus) ?? this.describe(bus).finally(() => this.running.delete(bus));
-    this.running.set(bus, result);
+  async check(address: Address<EventBridgeClient>): Promise<Answer> {
+    const { target: bus, destination } = address;
+    if (bus === 'default' || performance.now() < (this.nextCheckAt.get(destination) ?? 0)) return null;
+    const result =
+      this.running.get(destination) ?? this.describe(address).finally(() => this.running.delete(destination));
+    this.running.set(destination, result);
     return result;
   }
 
-  private async describe(bus: string): Promise<Answer> {
+  private async describe({ client, target: bus, destination }: Address<EventBridgeClient>): Promise<Answer> {
     try {
-      await this.client.send(new DescribeEventBusCommand({ Name: bus }), inTime());
-      this.nextCheckAt.set(bus, performance.now() + recheckMs);
+      await client.send(new DescribeEventBusCommand({ Name: bus }), inTime());
+      this.nextCheckAt.set(destination, performance.now() + recheckMs);
     } catch (error) {
       const { name = '' } = error as { name?: string };
       if (name === 'ResourceNotFoundException') return new Error(`the event bus '${bus}' does not exist`);
       if (!name.startsWith('AccessDenied')) return toAwsFault(error);
-      this.nextCheckAt.set(bus, performance.now() + recheckDeniedMs);
+      this.nextCheckAt.set(destination, performance.now() + recheckDeniedMs);
       this.warnOnce(bus);
     }
     return null;

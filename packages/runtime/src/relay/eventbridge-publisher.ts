@@ -3,6 +3,8 @@ import type { EventBridgeClientConfig, PutEventsRequestEntry } from '@aws-sdk/cl
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { batchLimits, inTime, toAnswer, toAwsFault, toUnconfirmedFault } from './aws-answers.js';
+import { RegionalClients } from './aws-regions.js';
+import type { Address } from './aws-regions.js';
 import { bytesOf, optionsOf } from './captured.js';
 import { EventBuses } from './eventbridge-buses.js';
 import { Gathering } from './gathering.js';
@@ -11,13 +13,13 @@ import { jsonLog } from './log.js';
 import type { Log } from './log.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
-interface Sending extends Outgoing {
+interface Sending extends Outgoing, Address<EventBridgeClient> {
   readonly entry: PutEventsRequestEntry;
 }
 
 /** Puts events on buses of Amazon EventBridge, up to ten by one request. The id of the event is in its detail. */
 export class EventBridgePublisher implements Publisher {
-  private readonly client: EventBridgeClient;
+  private readonly clients: RegionalClients<EventBridgeClient>;
   private readonly buses: EventBuses;
   private readonly gathering = new Gathering<Sending>({
     limits: batchLimits,
@@ -25,10 +27,10 @@ export class EventBridgePublisher implements Publisher {
     send: (items) => this.send(items),
   });
 
-  /** What the service gives to its own client, if anything: region and credentials are in the environment. */
+  /** What the service gives to its own client, if anything. A captured row brings its own region. */
   constructor(config: EventBridgeClientConfig = {}, log: Log = jsonLog) {
-    this.client = new EventBridgeClient({ maxAttempts: 2, ...config });
-    this.buses = new EventBuses(this.client, log);
+    this.clients = new RegionalClients((regional) => new EventBridgeClient({ maxAttempts: 2, ...config, ...regional }));
+    this.buses = new EventBuses(log);
   }
 
   brokerOf(route: Route): string | null {
@@ -45,7 +47,11 @@ export class EventBridgePublisher implements Publisher {
       EventBusName: bus,
       Resources: [...resources],
     };
-    await this.gathering.add({ destination: bus, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+    await this.gathering.add({
+      ...this.clients.addressOf(bus),
+      bytes: Buffer.byteLength(message.payload) + 1_000,
+      entry,
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -53,15 +59,17 @@ export class EventBridgePublisher implements Publisher {
   }
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    const { destination, name = '' } = message.delivery;
+    const { destination, region, name = '' } = message.delivery;
     const detail = bytesOf(message);
     const entry = {
+      // EventBridge would take the time of this request.
+      ...(message.occurredAt === undefined ? {} : { Time: new Date(message.occurredAt) }),
       ...optionsOf(message.delivery),
       DetailType: name,
       Detail: detail.toString(),
       EventBusName: destination,
     };
-    await this.gathering.add({ destination, bytes: detail.length + 1_000, entry });
+    await this.gathering.add({ ...this.clients.addressOf(destination, region), bytes: detail.length + 1_000, entry });
   }
 
   /** Each request finds a connection that works by itself. */
@@ -70,16 +78,18 @@ export class EventBridgePublisher implements Publisher {
   }
 
   close(): Promise<void> {
-    this.client.destroy();
+    this.clients.destroy();
     return Promise.resolve();
   }
 
   /** The answers come in the order of the entries. */
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
-    const fault = await this.buses.check(items[0]?.destination ?? 'default');
+    const [first] = items;
+    if (first === undefined) return [];
+    const fault = await this.buses.check(first);
     if (fault !== null) return items.map(() => fault);
     try {
-      const { Entries: entries = [] } = await this.client.send(
+      const { Entries: entries = [] } = await first.client.send(
         new PutEventsCommand({ Entries: items.map(({ entry }) => entry) }),
         inTime(),
       );

@@ -1,5 +1,6 @@
 import { bytesOf, headersOf, optionsOf } from './captured.js';
 import type { Fields } from './captured.js';
+import { idForWindow, logDrop, wasSentByService } from './late-ids.js';
 import { fillHeaders } from './nats-headers.js';
 import type { NatsHeaders } from './nats-headers.js';
 import type { CapturedOutboxMessage } from './publisher.js';
@@ -22,6 +23,44 @@ export function toNatsMessage(message: CapturedOutboxMessage, headers: () => Nat
     options: Object.keys(fields).length === 0 ? options : { ...options, headers: fillHeaders(headers(), fields) },
     isJetStream: jetStream === true,
   };
+}
+
+interface StreamConnection {
+  request(subject: string): Promise<{ readonly data: Uint8Array }>;
+}
+
+/** What a stream has unless it is configured otherwise. */
+const usualWindowMs = 120_000;
+
+/** Publishes to a stream. If that drops a late message for the caller's own id, it is sent again under an id that names its time. */
+export async function publishToStream<Reply extends { readonly stream: string; readonly duplicate?: boolean }>(
+  connection: StreamConnection,
+  message: CapturedOutboxMessage,
+  publish: (changes: { readonly msgID?: string }) => Promise<Reply>,
+): Promise<Reply> {
+  const reply = await publish({});
+  const [id] = [optionsOf(message.delivery)['msgID'] || headersOf(message.delivery)['Nats-Msg-Id']].flat();
+  if (reply.duplicate !== true || typeof id !== 'string' || id === message.id || wasSentByService(message))
+    return reply;
+  const msgID = idForWindow(id, message.occurredAt, await readWindow(connection, reply.stream));
+  const last = msgID === id ? reply : await publish({ msgID });
+  if (last.duplicate === true) logDrop(message);
+  return last;
+}
+
+const windows = new WeakMap<StreamConnection, Map<string, Promise<number>>>();
+
+/** Asks once for each connection. A relay that may only publish gets no answer. */
+function readWindow(connection: StreamConnection, stream: string): Promise<number> {
+  const known = windows.get(connection) ?? new Map<string, Promise<number>>();
+  const read = async (): Promise<number> => {
+    const { data } = await connection.request(`$JS.API.STREAM.INFO.${stream}`);
+    const { config } = JSON.parse(Buffer.from(data).toString()) as { readonly config?: Fields };
+    return Number(config?.['duplicate_window']) / 1e6 || usualWindowMs;
+  };
+  const result = known.get(stream) ?? read().catch(() => usualWindowMs);
+  windows.set(connection, known.set(stream, result));
+  return result;
 }
 
 interface CoreConnection {

@@ -6,7 +6,7 @@ import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { Connection } from './connection.js';
 import { assertStored, toServerFault } from './nats-answers.js';
-import { PublishDenied, publishToCore, toNatsMessage } from './nats-captured.js';
+import { PublishDenied, publishToCore, publishToStream, toNatsMessage } from './nats-captured.js';
 import { reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
@@ -56,7 +56,9 @@ export class NatsIoPublisher implements Publisher {
     let reply: PubAck;
     try {
       if (!isJetStream) return await publishToCore(connection, sending);
-      reply = await jetstream(connection).publish(subject, data, options);
+      reply = await publishToStream(connection, message, (changes) =>
+        jetstream(connection).publish(subject, data, { ...options, ...changes }),
+      );
     } catch (error) {
       throw error instanceof PublishDenied ? error : toFault(error, subject);
     }

@@ -4,7 +4,7 @@ import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { Connection } from './connection.js';
 import { assertStored, toServerFault } from './nats-answers.js';
-import { PublishDenied, publishToCore, toNatsMessage } from './nats-captured.js';
+import { PublishDenied, publishToCore, publishToStream, toNatsMessage } from './nats-captured.js';
 import { reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
@@ -51,7 +51,9 @@ export class NatsPublisher implements Publisher {
     let reply: PubAck;
     try {
       if (!isJetStream) return await publishToCore(connection, sending);
-      reply = await connection.jetstream().publish(subject, data, options);
+      reply = await publishToStream(connection, message, (changes) =>
+        connection.jetstream().publish(subject, data, { ...options, ...changes }),
+      );
     } catch (error) {
       throw error instanceof PublishDenied ? error : toFault(error, subject);
     }

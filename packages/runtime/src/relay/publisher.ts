@@ -11,6 +11,10 @@ export interface OutboxMessage {
   readonly payload: string;
   /** The trace context in which the event was stored, if the outbox keeps it. */
   readonly traceparent?: string | null;
+  /** When it was stored, in milliseconds since 1970. */
+  readonly occurredAt?: number;
+  /** The row's `last_error`, which at dual-publish tells whether the service has sent it. */
+  readonly lastError?: string | null;
   /** Where and how the message is sent, if the row was captured. Other rows go by their route. */
   readonly delivery?: Delivery;
 }

@@ -65,7 +65,8 @@ export class PubsubPublisher implements Publisher {
   }
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    const { destination: topic, key: orderingKey = '' } = message.delivery;
+    const { destination, project, key: orderingKey = '' } = message.delivery;
+    const topic = project === undefined ? destination : `projects/${project}/topics/${destination}`;
     const data = bytesOf(message);
     const attributes = headersOf(message.delivery) as Record<string, string>;
     await this.gathering.add({

@@ -36,6 +36,7 @@ const fields = {
   bytes: payloadSize,
   storedDelivery: '$delivery',
   attempts: 1,
+  lastError: '$last_error',
   occurredAt: { $subtract: ['$occurred_at', new Date(0)] },
 };
 const aggregate = { $concat: ['$aggregate_type', ' ', '$aggregate_id'] };

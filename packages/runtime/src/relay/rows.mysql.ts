@@ -53,7 +53,7 @@ const claim = (
   isFirstTry: boolean,
   batchSize: number,
   own: string,
-): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${names.outbox} AS claimed
+): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS lastError, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${names.outbox} AS claimed
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND ${names.messageType} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
@@ -67,7 +67,7 @@ const claimInOrder = (
   excluded: number,
   batchSize: number,
   own: string,
-): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate()} AS aggregate,
+): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS lastError, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate()} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${names.outbox} AS claimed
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate()} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
@@ -319,7 +319,21 @@ export async function deleteOldRows(
     table === 'outbox'
       ? `status = 'sent' AND occurred_at < ${before} AND sent_at < ${before}`
       : `COALESCE(last_duplicate_at, processed_at) < ${before}`;
-  return (await run(transaction, `DELETE FROM ${names[table]} WHERE ${isOld} ${limit(count)}`)).affected;
+  if (table === 'inbox') return deleteRecords(transaction, isOld, count);
+  return (await run(transaction, `DELETE FROM ${names.outbox} WHERE ${isOld} ${limit(count)}`)).affected;
+}
+
+/** No index has a record's age, so a plain DELETE would wait at the record of each running subscriber. A read takes no lock. */
+async function deleteRecords(transaction: Transaction, isOld: string, count: number): Promise<number> {
+  const select = `SELECT HEX(event_id) AS id, consumer FROM ${names.inbox} WHERE ${isOld} ${limit(count)}`;
+  const { rows } = await run<{ readonly id: string; readonly consumer: string }>(transaction, select);
+  let deleted = 0;
+  for (const consumer of Array.from(new Set(rows.map((row) => String(row.consumer))))) {
+    const ids = rows.filter((row) => String(row.consumer) === consumer).map(({ id }) => id);
+    const remove = `DELETE ${names.inbox} FROM ${names.inbox} FORCE INDEX (PRIMARY) WHERE consumer = ? AND event_id IN (${marks(ids.length, 'UNHEX(?)')}) AND ${isOld}`;
+    deleted += (await run(transaction, remove, [consumer, ...ids])).affected;
+  }
+  return deleted;
 }
 
 /** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */

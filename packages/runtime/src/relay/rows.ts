@@ -49,7 +49,7 @@ const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_confi
  */
 const claim = (
   further: string,
-): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${names.outbox}
+): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS "lastError", date_part('epoch', occurred_at) * 1000 AS "occurredAt" FROM ${names.outbox}
   WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${further}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
@@ -68,7 +68,7 @@ const aggregate = (): string => `${names.aggregateType} || ' ' || ${names.aggreg
 /** Also those that are not due: they hold up the later ones of their aggregate. */
 const claimInOrder = (
   own: string,
-): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate()} AS aggregate,
+): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS "lastError", date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate()} AS aggregate,
     greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${names.outbox}
   WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate()} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;

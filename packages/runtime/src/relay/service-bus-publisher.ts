@@ -1,5 +1,5 @@
 import { ServiceBusClient } from '@azure/service-bus';
-import type { ServiceBusMessage, ServiceBusSender } from '@azure/service-bus';
+import type { ServiceBusMessage, ServiceBusSender, TokenCredential } from '@azure/service-bus';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { bytesOf, headersOf, optionsOf } from './captured.js';
@@ -38,10 +38,13 @@ export class ServiceBusPublisher implements Publisher {
     send: (items) => this.send(items),
   });
 
-  private readonly connectionString: string;
+  private readonly address: string;
+  private readonly credential: TokenCredential | undefined;
 
-  constructor(connectionString: string) {
-    this.connectionString = connectionString;
+  /** A connection string, or a namespace such as `shop.servicebus.windows.net` with a credential of @azure/identity. */
+  constructor(address: string, credential?: TokenCredential) {
+    this.address = address;
+    this.credential = credential;
   }
 
   /** Each queue or topic waits by itself: the service does not tell a wrong key from a permission that one of them lacks. */
@@ -129,9 +132,12 @@ export class ServiceBusPublisher implements Publisher {
 
   /** The relay waits and tries again by itself. */
   private make(entity: string): Opened {
-    const client = new ServiceBusClient(this.connectionString, {
-      retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs },
-    });
+    const { address, credential } = this;
+    const options = { retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs } };
+    const client =
+      credential === undefined
+        ? new ServiceBusClient(address, options)
+        : new ServiceBusClient(address, credential, options);
     return { client, sender: client.createSender(entity) };
   }
 }

@@ -4,27 +4,29 @@ import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { batchLimits, inTime, toAwsFault, toBatchAnswer, toUnconfirmedFault } from './aws-answers.js';
 import { isFifo, toAwsEntry, toCapturedAwsEntry } from './aws-entry.js';
+import { RegionalClients } from './aws-regions.js';
+import type { Address } from './aws-regions.js';
 import { bytesOf, optionsOf } from './captured.js';
 import { Gathering } from './gathering.js';
 import type { Answer, Outgoing } from './gathering.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
-interface Sending extends Outgoing {
+interface Sending extends Outgoing, Address<SNSClient> {
   readonly entry: PublishBatchRequestEntry & { readonly Id: string };
 }
 
 /** Publishes to topics of Amazon SNS, up to ten messages by one request. A FIFO topic takes each event once within five minutes. */
 export class SnsPublisher implements Publisher {
-  private readonly client: SNSClient;
+  private readonly clients: RegionalClients<SNSClient>;
   private readonly gathering = new Gathering<Sending>({
     limits: batchLimits,
     isOrdered: ({ destination }) => isFifo(destination),
     send: (items) => this.send(items),
   });
 
-  /** What the service gives to its own client, if anything: region and credentials are in the environment. */
+  /** What the service gives to its own client, if anything. A captured row brings its own region. */
   constructor(config: SNSClientConfig = {}) {
-    this.client = new SNSClient({ maxAttempts: 2, ...config });
+    this.clients = new RegionalClients((regional) => new SNSClient({ maxAttempts: 2, ...config, ...regional }));
   }
 
   brokerOf(route: Route): string | null {
@@ -38,7 +40,11 @@ export class SnsPublisher implements Publisher {
       Message: message.payload,
       ...(route.subject === undefined ? {} : { Subject: route.subject }),
     };
-    await this.gathering.add({ destination: route.topicArn, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+    await this.gathering.add({
+      ...this.clients.addressOf(route.topicArn),
+      bytes: Buffer.byteLength(message.payload) + 1_000,
+      entry,
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -46,14 +52,15 @@ export class SnsPublisher implements Publisher {
   }
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    const { destination } = message.delivery;
+    const { destination, region } = message.delivery;
+    const address = this.clients.addressOf(destination, region);
     const { target } = optionsOf(message.delivery);
     const body = bytesOf(message);
     const entry = { ...toCapturedAwsEntry(message), Message: body.toString() };
     if (target !== 'TargetArn' && target !== 'PhoneNumber')
-      return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
+      return this.gathering.add({ ...address, bytes: body.length + 1_000, entry });
     // A batch can go only to a topic.
-    const answer = await this.client
+    const answer = await address.client
       .send(new PublishCommand({ ...entry, [target]: destination }), inTime())
       .catch((error: unknown) => {
         throw toAwsFault(error);
@@ -67,15 +74,17 @@ export class SnsPublisher implements Publisher {
   }
 
   close(): Promise<void> {
-    this.client.destroy();
+    this.clients.destroy();
     return Promise.resolve();
   }
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
+    const [first] = items;
+    if (first === undefined) return [];
     try {
-      const answer = await this.client.send(
+      const answer = await first.client.send(
         new PublishBatchCommand({
-          TopicArn: items[0]?.destination,
+          TopicArn: first.target,
           PublishBatchRequestEntries: items.map(({ entry }) => entry),
         }),
         inTime(),

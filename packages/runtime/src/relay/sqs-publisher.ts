@@ -4,12 +4,14 @@ import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../route-types.js';
 import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './aws-answers.js';
 import { isFifo, toAwsEntry, toCapturedAwsEntry } from './aws-entry.js';
+import { RegionalClients } from './aws-regions.js';
+import type { Address } from './aws-regions.js';
 import { bytesOf, delayOf } from './captured.js';
 import { Gathering } from './gathering.js';
 import type { Answer, Outgoing } from './gathering.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
-interface Sending extends Outgoing {
+interface Sending extends Outgoing, Address<SQSClient> {
   readonly entry: SendMessageBatchRequestEntry & { readonly Id: string };
 }
 
@@ -18,16 +20,16 @@ const maxDelaySeconds = 900;
 
 /** Sends to queues of Amazon SQS, up to ten messages by one request. A FIFO queue takes each event once within five minutes. */
 export class SqsPublisher implements Publisher {
-  private readonly client: SQSClient;
+  private readonly clients: RegionalClients<SQSClient>;
   private readonly gathering = new Gathering<Sending>({
     limits: batchLimits,
     isOrdered: ({ destination }) => isFifo(destination),
     send: (items) => this.send(items),
   });
 
-  /** What the service gives to its own client, if anything: region and credentials are in the environment. */
+  /** What the service gives to its own client, if anything. A captured row brings its own region. */
   constructor(config: SQSClientConfig = {}) {
-    this.client = new SQSClient({ maxAttempts: 2, ...config });
+    this.clients = new RegionalClients((regional) => new SQSClient({ maxAttempts: 2, ...config, ...regional }));
   }
 
   brokerOf(route: Route): string | null {
@@ -41,7 +43,11 @@ export class SqsPublisher implements Publisher {
       MessageBody: message.payload,
       ...(route.delaySeconds === undefined ? {} : { DelaySeconds: route.delaySeconds }),
     };
-    await this.gathering.add({ destination: route.queueUrl, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+    await this.gathering.add({
+      ...this.clients.addressOf(route.queueUrl),
+      bytes: Buffer.byteLength(message.payload) + 1_000,
+      entry,
+    });
   }
 
   brokerOfCaptured(route: CapturedRoute): string | null {
@@ -56,7 +62,11 @@ export class SqsPublisher implements Publisher {
       MessageBody: body.toString(),
       ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }),
     };
-    await this.gathering.add({ destination: message.delivery.destination, bytes: body.length + 1_000, entry });
+    await this.gathering.add({
+      ...this.clients.addressOf(message.delivery.destination, message.delivery.region),
+      bytes: body.length + 1_000,
+      entry,
+    });
   }
 
   /** Each request finds a connection that works by itself. */
@@ -65,14 +75,16 @@ export class SqsPublisher implements Publisher {
   }
 
   close(): Promise<void> {
-    this.client.destroy();
+    this.clients.destroy();
     return Promise.resolve();
   }
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
+    const [first] = items;
+    if (first === undefined) return [];
     try {
-      const answer = await this.client.send(
-        new SendMessageBatchCommand({ QueueUrl: items[0]?.destination, Entries: items.map(({ entry }) => entry) }),
+      const answer = await first.client.send(
+        new SendMessageBatchCommand({ QueueUrl: first.target, Entries: items.map(({ entry }) => entry) }),
         inTime(),
       );
       return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));

@@ -1,5 +1,6 @@
 import type { CapturedRoute, Delivery } from '../delivery.js';
 import type { Route } from '../route-types.js';
+import { bytesOf } from './captured.js';
 
 /** Where the instrumentation of a consumer looks for the trace context, by transport. */
 const places: Readonly<Record<string, readonly [string, ...string[]]>> = {
@@ -24,11 +25,24 @@ export function withTracedHeaders(
   { transport }: CapturedRoute,
   delivery: Delivery,
   traceparent?: string | null,
+  payload = '{}',
 ): Delivery {
   const name = places[transport]?.slice(-1)[0];
-  return !traceparent || name === undefined
-    ? delivery
-    : { ...delivery, headers: { [name]: traceparent, ...delivery.headers } };
+  if (!traceparent || name === undefined) return delivery;
+  if (Object.keys(delivery.headers ?? {}).length >= (maxHeaders[transport] ?? Infinity)) return delivery;
+  const isAws = transport === 'sqs' || transport === 'sns';
+  const value = isAws ? { DataType: 'String', StringValue: traceparent } : traceparent;
+  const traced = { ...delivery, headers: { [name]: value, ...delivery.headers } };
+  return isAws && !fitsAws(traced, payload) ? delivery : traced;
+}
+
+const maxHeaders: Readonly<Record<string, number>> = { sqs: 10, sns: 10, pubsub: 100 };
+
+/** A message may have 256 KiB or 1 MiB, by service and queue. The trace context must not take it over either limit. */
+function fitsAws(delivery: Delivery, payload: string): boolean {
+  const body = bytesOf({ id: '', type: '', aggregateId: '', payload, delivery }).length;
+  const whole = body + Buffer.byteLength(JSON.stringify(delivery.headers));
+  return [262_144, 1_048_576].every((limit) => body > limit || whole <= limit);
 }
 
 function put(holder: object, [field, ...inner]: readonly [string, ...string[]], value: string): object {

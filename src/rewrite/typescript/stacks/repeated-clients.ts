@@ -40,7 +40,12 @@ const repeatedClients: readonly RepeatedClient[] = [
     caveat:
       "The workflow's id policies decide whether a second start fails its row, ends the first run, or runs the workflow again.",
   },
-  { call: /^pg-boss:PgBoss\.(?:send\w*|publish)$/, bodyAt: 1 },
+  { call: /^pg-boss:PgBoss\.send\w*$/, bodyAt: 1 },
+  {
+    call: /^pg-boss:PgBoss\.publish$/,
+    bodyAt: 1,
+    caveat: "pg-boss can report success for 'publish' even if no queue gets the job, which is then lost.",
+  },
   { call: /^graphile-worker:WorkerUtils\.addJob$/, bodyAt: 1, hasHandle: true },
   { call: /^agenda:Agenda\.now$/, bodyAt: 1, hasHandle: true },
   { call: /^agenda:Agenda\.schedule$/, bodyAt: 2, hasHandle: true },

@@ -1,0 +1,32 @@
+// A broker drops a message whose id it has seen shortly before, and counts that time from arrival. A backlog arrives all at
+// once, so the broker would drop messages that were published far apart.
+import { createHash } from 'crypto';
+import { jsonLog } from './log.js';
+import type { OutboxMessage } from './publisher.js';
+
+const longestId = 100;
+
+/** Whether the service's own send of this message is known to have succeeded. */
+export function wasSentByService({ lastError }: OutboxMessage): boolean {
+  return lastError === 'legacy publish: sent';
+}
+
+/**
+ * Returns the id for a broker that remembers ids for `windowMs`. If a message is late by a tenth of that time, its id also names
+ * the window in which it was published.
+ */
+export function idForWindow(id: string, publishedAt: number | undefined, windowMs: number): string {
+  if (publishedAt === undefined || !(windowMs > 0) || Date.now() - publishedAt < windowMs / 10) return id;
+  const stem = id.length > longestId ? createHash('sha256').update(id).digest('hex') : id;
+  return `${stem}-${Math.floor(publishedAt / windowMs)}`;
+}
+
+/** Logs that the broker took a message for a copy of another one. Its row becomes `sent`. */
+export function logDrop(message: OutboxMessage): void {
+  if (wasSentByService(message)) return;
+  jsonLog('info', 'deduplicated', {
+    id: message.id,
+    type: message.type,
+    meaning: 'the broker stored nothing, because it has a message with the id or key that the service gave this one',
+  });
+}
