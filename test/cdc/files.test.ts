@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
+import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { kafkaProject, writeConnector } from './project.js';
 
@@ -109,6 +110,13 @@ describe('relay --cdc debezium', () => {
         { code: 'route-special', message: expect.stringContaining("'order.sent' has 'key'") as string },
       ],
     });
+  });
+
+  it('asks for a slot that survives a failover, and warns where nothing else has the events', async () => {
+    const cwd = kafkaProject('orders', 'pg');
+    const { stdout } = await outboxify(['relay', '--cdc', 'debezium', '--rows', 'delete', '--format', 'json'], { cwd });
+    expect(JSON.parse(stdout).warnings).toContainEqual(expect.objectContaining({ code: 'rows-deleted' }));
+    expect(JSON.parse((await writeConnector(cwd))('json')).config['slot.failover']).toBe('true');
   });
 
   it('says where a trigger can not delete', async () => {

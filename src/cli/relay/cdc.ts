@@ -32,13 +32,20 @@ export interface Delivery {
   readonly open: readonly Reason[];
 }
 
+const deletedRowsWarning: Reason = {
+  code: 'rows-deleted',
+  message:
+    "With '--rows delete', only the replication slot has the unread events. They are lost with it, as in a failover to a standby without a copy of the slot. outbox-connector.sql says what the standby needs.",
+};
+
 /** `relay --cdc` and `relay --switch`: Debezium's connector in the relay's place. */
 export async function runConnector(
   context: CommandContext,
   options: RelayOptions,
   delivery: Delivery,
 ): Promise<ExitCode> {
-  const { service, open, obstacles, warnings = [] } = delivery;
+  const { service, open, obstacles } = delivery;
+  const warnings = [...(delivery.warnings ?? []), ...(options.rows === 'delete' ? [deletedRowsWarning] : [])];
   const reasons = [...open, ...obstacles];
   if (options.switch !== undefined)
     return runSwitch(

@@ -79,6 +79,8 @@ function slot(service: ServiceConfig, tables: TablesConfig): Settings {
     'database.dbname': `\${env:${names.variables}_NAME}`,
     'plugin.name': 'pgoutput',
     'slot.name': names.slot,
+    // From PostgreSQL 17, a standby can keep a copy of such a slot. Older servers and connectors ignore it.
+    'slot.failover': 'true',
     'publication.name': names.slot,
     'publication.autocreate.mode': 'disabled',
     'table.include.list': pattern(`${tables.schema ?? 'public'}.${tables.outbox}`),

@@ -47,7 +47,12 @@ async function connectorReasons({ connection, name }: OperatedTable, slot: strin
     [slot],
   );
   if (found === undefined)
-    return [{ code: 'slot-missing', message: `There is no replication slot '${slot}': the connector has not begun.` }];
+    return [
+      {
+        code: 'slot-missing',
+        message: `There is no replication slot '${slot}': the connector has not begun, or a failover has lost the slot. In that case, publish by the relay what was stored since the connector stopped.`,
+      },
+    ];
   if (found.isLost)
     return [
       {
