@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { planWiring } from '../../src/generate/symfony/plan-wiring.js';
+import { readSymfonyRecoveryMode } from '../../src/generate/symfony/recovery.js';
 import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/generate/symfony/whitelist.js';
 import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
@@ -219,6 +220,8 @@ describe('relay', () => {
       ),
       stderr: expect.stringMatching(/^(?![^]*cut.over)[^]*restart the Messenger workers/i),
     });
+    expect(readSymfonyRecoveryMode(shop, placed)).toBe('relay');
+    expect(shop.read('src/Outbox/RecoverySettings.php')).toContain("MODE = 'relay';");
     expect((await shop.run('relay', '--write')).stdout).toContain('nothing to do');
     expect((await shop.run('update')).stdout).toContain('up to date');
   });

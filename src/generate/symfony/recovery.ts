@@ -8,7 +8,7 @@ import { classFile, readClass, type Placed } from './layout.js';
 import { renderSymfonyRecovery } from './place.js';
 
 const SETTINGS = 'RecoverySettings.php';
-const MODE = /(?<=^\s*(?:\w+\s+)*const\s+(?:string\s+)?MODE\s*=\s*)[^;]*/m;
+const MODE = /^([\t ]*(?:\w+\s+)*const\s+(?:string\s+)?MODE\s*=\s*)([^;]*)/m;
 
 /** Returns what the service's workers do with its outbox. Like the run time, it takes any other word for `recover`. */
 export function readSymfonyRecoveryMode(
@@ -17,7 +17,7 @@ export function readSymfonyRecoveryMode(
 ): 'none' | 'recover' | 'relay' {
   const text = readClass(workspace, service, SETTINGS);
   if (text === null) return 'none';
-  return /^['"]relay['"]/.test(MODE.exec(text)?.[0] ?? '') ? 'relay' : 'recover';
+  return /^['"]relay['"]/.test(MODE.exec(text)?.[2] ?? '') ? 'relay' : 'recover';
 }
 
 /** Whether something sends every stored message: a relay of its own, or recovery in the mode `relay`. */
@@ -51,5 +51,5 @@ export async function planSymfonyRecovery(
 export function planRelayMode(workspace: Pick<Workspace, 'read'>, service: Placed): readonly Change[] {
   const before = readClass(workspace, service, SETTINGS);
   if (before === null || readSymfonyRecoveryMode(workspace, service) === 'relay') return [];
-  return [{ file: classFile(service, SETTINGS), before, after: before.replace(MODE, "'relay'") }];
+  return [{ file: classFile(service, SETTINGS), before, after: before.replace(MODE, "$1'relay'") }];
 }
