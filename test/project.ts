@@ -1,13 +1,14 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { afterAll } from 'vitest';
+import { scratchFolder } from '../scripts/scratch-folder.mjs';
 
+const parent = scratchFolder();
 const made: string[] = [];
 
 /** A project on disk with these files, removed after the test file. */
 export function temporaryProject(files: Readonly<Record<string, string | Buffer>>): string {
-  const root = realpathSync(mkdtempSync(path.join(os.tmpdir(), 'outboxify-test-')));
+  const root = realpathSync(mkdtempSync(path.join(parent, 'outboxify-test-')));
   made.push(root);
   for (const [file, content] of Object.entries(files)) {
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true });

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, chmodSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { scratchFolder } from '../scratch-folder.mjs';
 import { startAws } from './aws.mjs';
 import { findConnect, startConnect } from './connect.mjs';
 import { findDataLayers } from './data-layers.mjs';
@@ -28,8 +29,10 @@ import { sharedRedis, startRedis } from './redis.mjs';
 
 /** Runs until the end; `attached`: standard input is the life line to the parent. */
 export async function keep({ attached, onAddress }) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'outboxify-services-'));
-  chmodSync(directory, 0o755);
+  // MySQL and MariaDB flush to the disk for each table that they create.
+  const folders = [tmpdir(), scratchFolder()].map((parent) => mkdtempSync(path.join(parent, 'outboxify-services-')));
+  const [directory, scratch] = folders;
+  for (const folder of folders) chmodSync(folder, 0o755);
   const shared = new Map();
   const brokers = new Map();
   let ending = null;
@@ -45,7 +48,7 @@ export async function keep({ attached, onAddress }) {
     brokers.set(id, start(directory));
     return { id, url: (await brokers.get(id)).url };
   };
-  const finish = () => (ending ??= stopAll({ directory, shared, brokers, server }));
+  const finish = () => (ending ??= stopAll({ folders, shared, brokers, server }));
 
   const routes = {
     'POST /postgres': async () => ({ url: (await once('postgres', startPostgres)).url }),
@@ -53,8 +56,8 @@ export async function keep({ attached, onAddress }) {
     'POST /postgres-embedded': async () => ({ url: (await once('postgres-embedded', startEmbeddedPostgres)).url }),
     'POST /postgres-logical': async () => ({ url: (await once('postgres-logical', startLogicalPostgres)).url }),
     'POST /mariadb-binlog': async () => ({ url: (await once('mariadb-binlog', startBinlogMariadb)).url }),
-    'POST /mariadb': async () => ({ url: (await once('mariadb', startMariadb)).url }),
-    'POST /mysql': async () => ({ url: (await once('mysql', startMysql)).url }),
+    'POST /mariadb': async () => ({ url: (await once('mariadb', () => startMariadb(scratch))).url }),
+    'POST /mysql': async () => ({ url: (await once('mysql', () => startMysql(scratch))).url }),
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
@@ -104,11 +107,11 @@ async function json(request) {
   return chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
 }
 
-async function stopAll({ directory, shared, brokers, server }) {
+async function stopAll({ folders, shared, brokers, server }) {
   server.close();
   const started = await Promise.allSettled([...shared.values(), ...brokers.values()]);
   const services = started.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   await Promise.allSettled(services.map((service) => (service.remove ?? service.stop)()));
-  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   process.exit(0);
 }
