@@ -30,7 +30,6 @@ const BUSY = [
   'services/readme-sequence',
   'services/generated-code-compiles',
   'services/example-apps',
-  'services/default-form',
   'services/wizard',
   'services/migration-mikro-orm',
   'services/release-node',

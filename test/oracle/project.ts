@@ -16,6 +16,7 @@ import type { Planned } from '../../src/rewrite/engine/codemod.js';
 import { toChanges } from '../../src/rewrite/engine/proof.js';
 import { itemModels } from '../drivers/prisma-client.js';
 import type { Engine } from '../drivers/server.js';
+import { runtimeRecord } from '../runtime-record.js';
 import { renderContended } from './contention.js';
 import { createRandom, type Program } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
@@ -128,7 +129,7 @@ export function filesOf(program: Program, { syntax, engine, isJavaScript, isJoin
 /** Plans with the tool. One analysis serves all programs; the type check and the second analysis are left out. */
 export const byTool: Rewriter = (setting, base, programs) => {
   const workspace = memoryWorkspace(
-    Object.assign({}, base, ...programs.map((each) => filesOf(each, setting))) as Files,
+    Object.assign({}, runtimeRecord, base, ...programs.map((each) => filesOf(each, setting))) as Files,
   );
   const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
   return (program) => plan(input, program, program.closesGaps === true ? { gap: 'close' } : {});

@@ -9,13 +9,13 @@ import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/pla
 import { planEntry } from '../../src/generate/code/entry.js';
 import { tableExports } from '../../src/generate/code/table-code.js';
 import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
-import { API_LEVEL } from '../../src/workspace/generated.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { findHandler, findSubscriber, fixtures, isUpdating, readCases, readTree } from '../codemods/harness.js';
 import '../parse-once.js';
 import { flatLayout } from '../project.js';
 import { isLong } from '../repetitions.js';
+import { runtimeRecord } from '../runtime-record.js';
 
 // A fixture tests its own codemod. This runs it as a user does: with the real generated code, and without naming a form.
 
@@ -34,9 +34,7 @@ function setUp(first) {
   }
   return base;
 }
-// Without its record, the run time would be analysed like the project's own code, which takes seconds.
-const record = JSON.stringify({ schemaVersion: 2, apiLevel: API_LEVEL, tables: {}, module: null, files: {} });
-const [apart, flat] = [{ ...setUp({}), 'src/outbox/.generated.json': record }, setUp(flatLayout)];
+const [apart, flat] = [{ ...setUp({}), ...runtimeRecord }, setUp(flatLayout)];
 
 async function outcomeOf(fixture): Promise<string> {
   const own = [...readTree(path.join(fixture.folder, 'input'))];

@@ -104,7 +104,7 @@ it.each([14, ...repetitions(16)])('generates code that TypeScript 4.1 accepts wi
   expect(compile(oldest, { ...style, typescript: [4, 1] }, { node })).toEqual([]);
 });
 
-it("generates code for TypeScript 4.1 and the typings of Node 16 that today's accepts too", () => {
+it.runIf(isLong())("generates code for TypeScript 4.1 and the typings of Node 16 that today's accepts too", () => {
   expect(compile(current, { ...style, typescript: [4, 1] })).toEqual([]);
 });
 

@@ -15,6 +15,7 @@ import { describeGeneratedExports } from '../release/generated-exports.js';
 import { describeJsonOutput } from '../release/json-output.js';
 import { startService, type RunningService } from '../release/running-service.js';
 import { compile, linkPackages, updateProject, type UpdatedProject } from '../release/updated-project.js';
+import { isLong } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
@@ -48,7 +49,8 @@ function acceptReturn(service: RunningService, id: string): Promise<void> {
     .accept(id);
 }
 
-describeJsonOutput(release, database);
+// The first release has the same layout, and the latest has all of these fields.
+if (isLong()) describeJsonOutput(release, database);
 
 describe.skipIf(!database.available)('the project of 0.2.0 without update', { timeout: 240_000 }, () => {
   it('takes a further rewrite and inbox, which compile and run', async () => {

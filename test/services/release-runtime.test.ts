@@ -34,11 +34,11 @@ async function start(release: Release, folder: string): Promise<RunningService> 
   return running;
 }
 
-const releases = [thirdRelease, fourthRelease];
+const releases = [...repetitions(thirdRelease), fourthRelease];
 
-for (const release of [...repetitions(thirdRelease), fourthRelease]) describeJsonOutput(release, database);
+for (const release of releases) describeJsonOutput(release, database);
 
-describe.skipIf(!database.available).each([...repetitions(thirdRelease), fourthRelease])(
+describe.skipIf(!database.available).each(releases)(
   'the project of $version without update',
   { timeout: 240_000 },
   (release) => {
