@@ -57,7 +57,7 @@ const analysisLayers = [
 
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */
 const rewriteLayers = Object.entries({
-  typescript: ['stacks', 'trace', 'rules', 'captured', 'quiet', 'explicit', 'outbox-only', 'undo', ''],
+  typescript: ['stacks', 'trace', 'rules', 'recovery', 'captured', 'quiet', 'explicit', 'outbox-only', 'undo', ''],
   php: ['source', 'trace', 'rules', 'project-tests', 'scoped', 'explicit', 'unused-bus', 'integration', 'undo', ''],
 }).map(([language, folders]) => [
   'src/rewrite/engine/',

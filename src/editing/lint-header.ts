@@ -21,9 +21,11 @@ export function withLintHeader(workspace: Workspace, file: string, text: string)
 /** A shared run time can lie in any folder, so its files are known by their templates. */
 function hasRuntimeName(file: string): boolean {
   const parts = file.replace(/\.[jt]s$/, '').split('/');
-  const stems = [parts.slice(-2).join('/'), parts.slice(-1).join('/')];
-  if (stems.some((stem) => TEAM_FILES.test(stem))) return false;
-  return stems.some((stem) => (findShipped(`${stem}.ts`) ?? findShipped(`library/${stem}.ts`)) !== null);
+  const stems = [3, 2, 1].map((count) => parts.slice(-count).join('/'));
+  const isShipped = (stem: string): boolean =>
+    (findShipped(`${stem}.ts`) ?? findShipped(`library/${stem}.ts`)) !== null;
+  const stem = stems.slice(1).find((each) => TEAM_FILES.test(each) || isShipped(each)) ?? stems.find(isShipped);
+  return stem !== undefined && !TEAM_FILES.test(stem);
 }
 
 /** In the flat layout every generated file opts out. */

@@ -11,7 +11,7 @@ export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
 /** The generated files that the team reads and edits, without their extension. */
 export const TEAM_FILES =
-  /^(?:runtime-settings|routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
+  /^(?:runtime-settings|recovery|routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
 
 /** These name one service's pool, so they stay with the service even if it shares the rest of its run time. */
 const PER_SERVICE = /^(?:join-shared|pool-registry)$/;

@@ -4,6 +4,7 @@ import type { Bus, Call, ReadRows, Send } from './capture.js';
 import { dropsSend } from './crash-pass.js';
 import { hasMethod } from './driver-types.js';
 import { reportsResult } from './legacy-send.js';
+import type { OnSent } from './legacy-send.js';
 import { findMock, lacksSettings } from './mocks.js';
 import { PendingCall } from './pending-call.js';
 import type { Quiet, QuietMessage } from './scope-quiet.js';
@@ -145,6 +146,7 @@ function sendInPlace(
     try {
       late.resolve(send(callback === null ? liveArgs : [...liveArgs.slice(0, -1), onAnswer], onSent));
     } catch (error) {
+      onSent?.fail?.();
       void late.withdraw().then(() => reject(error));
     }
   };
@@ -157,33 +159,41 @@ function sendInPlace(
   return promise;
 }
 
+/** Passes the outcome of a send on once its rows are stored. */
+function reportLater(stored: Promise<OnSent | undefined>): OnSent {
+  return Object.assign((): void => void stored.then((onSent) => onSent?.()), {
+    fail: (): void => void stored.then((onSent) => onSent?.fail?.()),
+    assume: (): void => void stored.then((onSent) => onSent?.assume?.()),
+  });
+}
+
 /** Makes a call whose rows are not stored yet. Its note and its withdrawal wait for them. */
 function runNow(message: Unsent, run: QuietMessage['run']): QuietMessage {
   type Hooks = Parameters<QuietMessage['run']>;
   let give: ((hooks: Hooks) => void) | undefined;
   const stored = new Promise<Hooks>((resolve) => (give = resolve));
-  const note = (): void => void stored.then(([onSent]) => onSent?.());
+  const note = reportLater(stored.then(([onSent]) => onSent));
   run(message.reportsSend === true ? note : undefined, () => stored.then(([, withdraw]) => withdraw?.()));
   const skip = (): void => give?.([]);
   return { ...message, run: (...hooks) => give?.(hooks), caller: { resolve: skip, reject: skip } };
 }
 
 /** Makes the call at once, and stores its rows afterwards. */
-function sendFirst(quiet: Quiet, message: Unsent, send: (onSent?: () => void) => unknown): unknown {
-  let confirm: (() => void) | undefined;
-  const confirmed = new Promise<void>((resolve) => (confirm = resolve));
+function sendFirst(quiet: Quiet, message: Unsent, send: (onSent?: OnSent) => unknown): unknown {
+  let give: ((onSent: OnSent | undefined) => void) | undefined;
+  const stored = new Promise<OnSent | undefined>((resolve) => (give = resolve));
   let result: unknown;
   try {
-    result = send(message.reportsSend === true ? confirm : undefined);
+    result = send(message.reportsSend === true ? reportLater(stored) : undefined);
   } catch (error) {
-    if (message.frame.options.withdraw !== true) quiet.add({ ...message, run: (): undefined => undefined });
+    if (message.frame.options.withdraw !== true) quiet.add({ ...message, run: (onSent) => onSent?.fail?.() });
     throw error;
   }
   const late = new PendingCall();
   const resolve = (): void => late.resolve(result);
   const run: QuietMessage['run'] = (onSent, withdraw) => {
     if (withdraw !== undefined) late.withdraw = withdraw;
-    void confirmed.then(onSent);
+    give?.(onSent);
     resolve();
   };
   quiet.add({ ...message, run, caller: { resolve, reject: resolve } });

@@ -14,7 +14,7 @@ export function joinPool<Client>(client: Client): Client {
     return client;
   requireMember(clientOf(collection) === client, 'the client of a collection');
   const prototypeOf = (each: unknown): object => Object.getPrototypeOf(each) as object;
-  joinClients({ collection: prototypeOf(collection), client: prototypeOf(client) }, (each) => each === client);
+  joinClients({ collection: prototypeOf(collection), client: prototypeOf(client) }, () => client);
   return client;
 }
 
@@ -25,9 +25,6 @@ function joinDataSource<DataSource>(dataSource: DataSource): DataSource {
   const prototypes = { collection: prototypeOf('Collection'), client: prototypeOf('MongoClient') };
   requireMember(prototypes.collection !== undefined, 'driver.mongodb');
   // The driver makes its client when the data source is initialized.
-  joinClients(
-    prototypes,
-    (each) => each !== undefined && each === propertyOf(propertyOf(driver, 'queryRunner'), 'databaseConnection'),
-  );
+  joinClients(prototypes, () => propertyOf(propertyOf(driver, 'queryRunner'), 'databaseConnection'));
   return dataSource;
 }

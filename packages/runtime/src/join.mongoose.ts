@@ -18,7 +18,7 @@ export function joinPool<Connection>(given: Connection): Connection {
   const prototypes = { collection: prototypeOf('Collection'), client: prototypeOf('MongoClient') };
   requireMember(prototypes.collection !== undefined && hasMethod(connection, 'getClient'), 'mongo.Collection');
   // The connection makes its client when it connects.
-  joinClients(prototypes, (client) => client !== undefined && client === connection.getClient());
+  joinClients(prototypes, () => connection.getClient());
   if (String(propertyOf(mongoose, 'version')).startsWith('5.')) joinTopology(() => connection.getClient());
   return given;
 }

@@ -1,6 +1,7 @@
 import { driver, limitsOf } from './driver.prisma.js';
 import { activate } from './pool/activate.js';
 import { notePool } from './pool/alone.js';
+import { settleBefore } from './pool/closing.js';
 import { currentScope } from './pool/joined-scope.js';
 import { OuterTransaction } from './pool/outer-transaction.js';
 import { ignore, joined } from './pool/pool.js';
@@ -30,6 +31,7 @@ export function joinPool<Client>(client: Client): Client {
   internals._requestHandler.request = (request) => pool.request(request);
   internals._engine.transaction = (action, headers, given) =>
     action === 'start' ? pool.start(headers, given) : pool.end(action, headers, given as Descriptor);
+  settleBefore(internals._engine, 'stop', pool);
   notePool(pool, 'joined');
   activate();
   return client;

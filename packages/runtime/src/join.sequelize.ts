@@ -2,6 +2,7 @@ import { hasMethod, propertyOf } from './driver-types.js';
 import { checkEarlierWrapper } from './pool/checkout.js';
 import { client } from './pool/client.js';
 import type { Raw } from './pool/client.js';
+import { settleBefore } from './pool/closing.js';
 import { isWriting } from './pool/joined-scope.js';
 import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
 import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
@@ -76,6 +77,7 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
     hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),
     release: (raw, isBroken): void => void Promise.resolve((isBroken ? destroy : release)(raw)).catch(ignore),
   });
+  settleBefore(manager, 'close', pool);
   manager.getConnection = (options = {}) => {
     const isForReplica = hasReplicas && options?.type === 'SELECT' && options.useMaster !== true && !isWriting();
     const borrowed = isForReplica ? null : pool.borrow();

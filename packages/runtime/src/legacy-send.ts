@@ -1,5 +1,11 @@
 /** Called when the broker's client has reported that a send succeeded. */
-export type OnSent = () => void;
+export interface OnSent {
+  (): void;
+  /** Called in its place if the send has failed, or will not be made. */
+  readonly fail?: () => void;
+  /** Called in its place if the client's result does not tell. */
+  readonly assume?: () => void;
+}
 
 interface Expected {
   /** Events that `store` has stored, by id. */
@@ -27,9 +33,8 @@ export function noteSend<Client>(client: Client): Client {
     const member: unknown = Reflect.get(target, name);
     if (typeof member !== 'function' || typeof name !== 'string' || name === 'constructor') return member;
     return (...args: unknown[]): unknown => {
-      const waiting = takeExpected(args);
-      if (waiting.length === 0) return Reflect.apply(member, target, args);
-      return watchSend(target, name, args, () => waiting.forEach((onSent) => onSent()));
+      const onSent = takeExpected(args);
+      return onSent === null ? Reflect.apply(member, target, args) : watchSend(target, name, args, onSent);
     };
   };
   // A proxy of the client itself could not replace the methods of a frozen one.
@@ -50,22 +55,26 @@ export async function expectCall(args: readonly unknown[], onSent: OnSent, block
   expected.calls.add(call);
   try {
     return await block();
+  } catch (error) {
+    onSent.fail?.();
+    throw error;
   } finally {
-    expected.calls.delete(call);
+    if (expected.calls.delete(call)) onSent.fail?.();
   }
 }
 
-function takeExpected(args: readonly unknown[]): OnSent[] {
+function takeExpected(args: readonly unknown[]): OnSent | null {
   const call = Array.from(expected.calls).find(
     (each) => each.args.length === args.length && each.args.every((value, at) => value === args[at]),
   );
-  if (call !== undefined && expected.calls.delete(call)) return [call.onSent];
-  if (expected.events.size === 0) return [];
-  return eventIdsIn(args, 0).flatMap((id) => {
+  if (call !== undefined && expected.calls.delete(call)) return call.onSent;
+  if (expected.events.size === 0) return null;
+  const waiting = eventIdsIn(args, 0).flatMap((id) => {
     const onSent = expected.events.get(id);
     expected.events.delete(id);
     return onSent ?? [];
   });
+  return waiting.length === 0 ? null : () => waiting.forEach((onSent) => onSent());
 }
 
 /** An event may be encoded, and inside a record or a command. An event inside another one is only its data. */
@@ -98,7 +107,8 @@ export function watchSend(client: object, method: string, args: readonly unknown
   const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
   const last = args[args.length - 1];
   const confirm = (error: unknown, answer: unknown): void => {
-    if ((error === null || error === undefined) && isWhole(answer)) onSent();
+    if (error === null || error === undefined) report(answer, onSent);
+    else onSent.fail?.();
   };
   if (typeof last === 'function') {
     const callback = (...answer: unknown[]): unknown => {
@@ -113,7 +123,7 @@ export function watchSend(client: object, method: string, args: readonly unknown
   const result = call(method, args);
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
   if (result === undefined && has('flush') && has('drain'))
-    void Promise.resolve(call('flush', [])).then(onSent, (): undefined => undefined);
+    void Promise.resolve(call('flush', [])).then(onSent, () => onSent.fail?.());
   else if (reportsResult(method, args)) return watchResult(method, result, onSent);
   return result;
 }
@@ -123,13 +133,20 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
   const { then, subscribe, promise } = Object(result) as Record<string, unknown>;
   // A new promise, so that a rejection which nobody handles is still reported.
   if (typeof then === 'function')
-    return Promise.resolve(result).then((answer) => {
-      if (isWhole(answer)) onSent();
-      return answer;
-    });
+    return Promise.resolve(result).then(
+      (answer) => {
+        report(answer, onSent);
+        return answer;
+      },
+      (error: unknown) => {
+        onSent.fail?.();
+        throw error;
+      },
+    );
   // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
   if (typeof subscribe === 'function') {
-    if (method === 'emit') Reflect.apply(subscribe, result, [{ complete: onSent, error: (): undefined => undefined }]);
+    if (method === 'emit') Reflect.apply(subscribe, result, [{ complete: onSent, error: () => onSent.fail?.() }]);
+    else onSent.assume?.();
   } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
   else onSent();
   return result;
@@ -138,10 +155,14 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
 /** A request of AWS SDK v2 is not sent yet. */
 function watchRequest(request: object, onSent: OnSent): void {
   const on: unknown = Reflect.get(request, 'on');
-  const confirm = ({ data }: { readonly data?: unknown }): void => {
-    if (isWhole(data)) onSent();
-  };
-  if (typeof on === 'function') Reflect.apply(on, request, ['success', confirm]);
+  if (typeof on !== 'function') return onSent.assume?.();
+  Reflect.apply(on, request, ['success', ({ data }: { readonly data?: unknown }) => report(data, onSent)]);
+  Reflect.apply(on, request, ['error', () => onSent.fail?.()]);
+}
+
+function report(answer: unknown, onSent: OnSent): void {
+  if (isWhole(answer)) onSent();
+  else onSent.fail?.();
 }
 
 /** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. */

@@ -1,6 +1,7 @@
 // The levels of a quiet scope. Its transaction is in `pool/quiet-scope`, which only `joinPool` loads.
 import { setImmediate } from 'timers';
 import { hasMethod } from './driver-types.js';
+import type { OnSent } from './legacy-send.js';
 import type { Deferred, Frame, Scope } from './scope.js';
 
 /** A send, or a call of `afterCommit`, in a quiet scope. */
@@ -13,7 +14,7 @@ export interface QuietMessage extends Deferred {
   readonly isCall?: boolean;
   /** Set if the code gets the client's own result. `run` then passes that on, and never throws. */
   readonly caller?: Caller;
-  run(onSent?: () => void, withdraw?: () => Promise<void>): unknown;
+  run(onSent?: OnSent, withdraw?: () => Promise<void>): unknown;
 }
 
 /** Answers the code for a send that is not made. */

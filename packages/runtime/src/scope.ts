@@ -3,6 +3,7 @@ import { isConflict, repeat } from './conflicts.js';
 import { checkRows, dropsSend } from './crash-pass.js';
 import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
+import type { OnSent } from './legacy-send.js';
 import { processWide } from './process-wide.js';
 import { insertRows } from './rows.js';
 import { isQuiet, keepOpen, runLevel } from './scope-quiet.js';
@@ -13,8 +14,9 @@ import { currentTrace, inTrace, isTraceOn, Trace, tracing } from './scope-trace.
 import { findOrigin } from './scope-trace-text.js';
 import type { Origin } from './scope-trace-text.js';
 import { ScopeTransaction } from './scope-transaction.js';
-import { notConfirmed } from './send-notes.js';
+import { notConfirmed, unconfirmable, yieldToNotes } from './send-notes.js';
 import type { OutboxRow } from './types.js';
+import { holdRows, recovery, releaseRows, waitForKill } from './under-way.js';
 
 /** How the code treated a publish: it awaited it, awaited it and caught its error, or did not wait. */
 export type SendMode = 'awaited' | 'caught' | 'unawaited';
@@ -68,7 +70,7 @@ export interface Deferred {
   readonly frame: Frame;
   /** Whether `run` calls `onSent` if the send succeeds. */
   readonly reportsSend?: boolean;
-  run(onSent?: () => void): unknown;
+  run(onSent?: OnSent): unknown;
 }
 
 /** What tells an event's own id from one that was copied into it. All are in lower case. */
@@ -171,6 +173,8 @@ export const joins: {
   afterStore?(): void;
   afterError?(scope: Scope): Promise<void>;
   createQuiet?(scope: Scope): Quiet;
+  /** Returns the joined pools that are open. Their type is in `pool/`, which only `joinPool` loads. */
+  findPools?(): readonly unknown[];
 } = processWide('joins', { isActive: false });
 
 /** Returns the transaction of a quiet scope, or null if no pool is joined. */
@@ -437,11 +441,25 @@ export function fail(scope: Scope, error: unknown): unknown {
   return error;
 }
 
-/** A row whose send will be noted says so from the start: after a crash, the cut-over then knows that it was not sent. */
-export function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {
-  return reportsSend === true && frame.options.stage === 'dual-publish'
-    ? rows.map((row) => ({ ...row, note: notConfirmed }))
-    : rows;
+/** A row whose send will be noted says so from the start: after a crash, recovery then knows that it was not sent. */
+export function rowsOf(message: Deferred): readonly OutboxRow[] {
+  const note = message.reportsSend === true ? notConfirmed : unconfirmable;
+  return isNoted(message) ? message.rows.map((row) => ({ ...row, note })) : message.rows;
+}
+
+/** Whether a send is noted on its rows. Where recovery closes them, one that cannot be confirmed counts as sent. */
+export function isNoted({ reportsSend, frame }: Deferred): boolean {
+  return frame.options.stage === 'dual-publish' && (reportsSend === true || Boolean(recovery.hooks?.closeRows));
+}
+
+/** Returns what a send calls with its outcome. One that cannot report it is noted at once. */
+export function watchOutcome(message: Deferred, note: () => void): OnSent | undefined {
+  if (!isNoted(message)) return undefined;
+  const fail = (): void => releaseRows(message.rows);
+  if (message.reportsSend === true)
+    return Object.assign(note, { fail, assume: recovery.hooks?.closeRows ? note : fail });
+  note();
+  return undefined;
 }
 
 function joinedOptions(outer: ScopeOptions, inner: ScopeOptions): ScopeOptions {
@@ -477,13 +495,17 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
   const errors: unknown[] = [];
   const sent: string[] = [];
   let isOver = false;
-  for (const each of deferred) {
+  const held = noteSent === null ? [] : deferred.filter(isNoted);
+  holdRows(held.flatMap(({ rows }) => rows));
+  for (const [at, each] of Array.from(deferred.entries())) {
+    if (recovery.dying !== null) await waitForKill(deferred.slice(at).flatMap(({ rows }) => rows));
     const onSent = (): void => {
       for (const { id } of each.rows) sent.push(id);
       if (isOver) noteSent?.(sent.splice(0));
     };
-    const isNoted = noteSent !== null && each.reportsSend === true;
-    const running = (async () => await each.run(isNoted ? onSent : undefined))().catch((error: unknown) => {
+    const watch = noteSent === null ? undefined : watchOutcome(each, onSent);
+    const running = (async () => await each.run(watch))().catch((error: unknown) => {
+      watch?.fail?.();
       if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
       else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
     });
@@ -492,8 +514,7 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
   isOver = true;
   if (sent.length > 0) {
     noteSent?.(sent.splice(0));
-    // A pool hands out a free connection on the next tick, and none once the caller has closed it.
-    await new Promise<void>((resolve) => process.nextTick(resolve));
+    await yieldToNotes();
   }
   if (errors.length > 0) throw errors[0];
 }

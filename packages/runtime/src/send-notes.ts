@@ -3,13 +3,19 @@ import { performance } from 'perf_hooks';
 import { setTimeout } from 'timers';
 import { replaceNote } from './note-rows.js';
 import { processWide } from './process-wide.js';
+import { heldRows, recovery } from './under-way.js';
 
-/** What `last_error` says of a row at dual-publish. `outboxify ops cut-over` closes the sent ones and leaves the others to the relay. */
+/** What `last_error` says of a row at dual-publish. Recovery, or the relay after a cut-over, sends the unconfirmed ones. */
 export const notConfirmed = 'legacy publish: not confirmed';
-const sent = 'legacy publish: sent';
+export const sentNote = 'legacy publish: sent';
+/** With recovery, for a client that does not report whether a send succeeded. */
+export const unconfirmable = 'legacy publish: cannot be confirmed';
 
-/** Runs work in a transaction of its own. */
-type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>) => PromiseLike<unknown>;
+/** Runs work in a transaction of its own, which a single statement may do without. */
+type Transact = (
+  work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>,
+  isOneStatement?: boolean,
+) => PromiseLike<unknown>;
 
 const batchSize = 500;
 /** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
@@ -30,7 +36,7 @@ const noRequest = new AsyncResource('OutboxNotes');
 
 /**
  * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
- * database. A note that is lost has the relay deliver that event a second time.
+ * database. If a note is lost, that event is delivered a second time.
  */
 export function noteSent(database: object, ids: readonly string[], transact: Transact, mayGather = false): void {
   if (notedAt.push(performance.now()) > busy.sends) notedAt.shift();
@@ -52,17 +58,41 @@ export async function flushSendNotes(): Promise<void> {
   }
 }
 
+export function hasNotes(): boolean {
+  return writers.size > 0;
+}
+
+/**
+ * Lets the notes so far begin. A pool hands out a free connection on the next tick, and none once the caller has closed it.
+ * A process that is stopping may exit as soon as its request has ended, so there it waits until they are written.
+ */
+export function yieldToNotes(): Promise<void> {
+  return recovery.isStopping ? flushSendNotes() : new Promise((resolve) => process.nextTick(resolve));
+}
+
 async function write(database: object, queue: string[], transact: Transact, mayGather: boolean): Promise<void> {
   while (queue.length > 0) {
-    if (mayGather && isBusy() && queue.length < batchSize) await pause();
+    if (mayGather && isBusy() && !recovery.isStopping && queue.length < batchSize) await pause();
     const ids = queue.splice(0, batchSize);
     try {
-      await transact((transaction) => replaceNote(transaction, ids, notConfirmed, sent));
+      await writeNotes(ids, transact);
+      for (const id of ids) heldRows.delete(id);
     } catch (error) {
-      warn(error);
+      const held = ids.filter((id) => heldRows.has(id));
+      if (held.length > 0) recovery.hooks?.retry(() => noteSent(database, held, transact));
+      warn(error, held.length > 0);
     }
   }
   queues.delete(database);
+}
+
+/** The rows of `store` are not held, and are left to the relay even in a service with recovery. */
+async function writeNotes(ids: readonly string[], transact: Transact): Promise<void> {
+  const close = recovery.hooks?.closeRows ?? null;
+  const closed = close === null ? [] : ids.filter((id) => heldRows.has(id));
+  const noted = closed.length === 0 ? ids : ids.filter((id) => !heldRows.has(id));
+  if (close !== null && closed.length > 0) await transact((transaction) => close(transaction, closed), true);
+  if (noted.length > 0) await transact((transaction) => replaceNote(transaction, noted, notConfirmed, sentNote));
 }
 
 /** A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
@@ -81,10 +111,9 @@ function pause(): Promise<void> {
   });
 }
 
-function warn(error: unknown): void {
+function warn(error: unknown, isRetried: boolean): void {
   if (Date.now() - warnedAt < warningPauseMs) return;
   warnedAt = Date.now();
-  console.warn(
-    `outbox: a send could not be noted on its row, so the relay will send that event again. ${String(error)}`,
-  );
+  const result = isRetried ? 'that is tried again' : 'the relay will send that event again';
+  console.warn(`outbox: a send could not be noted on its row, so ${result}. ${String(error)}`);
 }

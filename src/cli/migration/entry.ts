@@ -1,6 +1,7 @@
 import { findEventName, isForOutbox } from '../../core/finding.js';
 import { planEntry, withRouteSection } from '../../generate/code/entry.js';
 import { joinExports } from '../../generate/code/join.js';
+import { recoveryExports } from '../../generate/code/recovery.js';
 import { routeStem } from '../../generate/code/route-file.js';
 import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
 import type { CommandContext } from '../context.js';
@@ -16,7 +17,8 @@ export async function withEntry(
 ): Promise<MigrationPlan> {
   if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
   const hasDelivery = plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
-  const wanted = [...tableExports(service, role, { hasDelivery, isManual }), ...joinExports(plan.code)];
+  const recovery = plan.code.some(({ file }) => /\/recovery\.[jt]s$/.test(file)) ? recoveryExports : [];
+  const wanted = [...tableExports(service, role, { hasDelivery, isManual }), ...joinExports(plan.code), ...recovery];
   const [change] = planEntry(withChanges(workspace, plan.changes), service, wanted);
   if (change?.after == null) return plan;
   if (role === 'inbox' || hasTableCode(workspace, service, role))

@@ -35,6 +35,7 @@ import { inImportedLayout } from '../../generate/legacy/flat-imports.js';
 import { analyseProject } from '../analyse.js';
 import { hasOpenOrm, withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { withJoin } from './join.js';
+import { withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from '../../generate/set-up/plan.js';
 import { checkSymfonyCode } from '../../generate/set-up/symfony.js';
 import { planTenants } from '../../generate/set-up/tenants.js';
@@ -88,7 +89,8 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     isManual: options.manual === true,
   };
   const planned = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
-  const plan = withOrmDependency(request, await withEntry(context, request, await withJoin(context, request, planned)));
+  const joined = withRecovery(request, await withJoin(context, request, planned));
+  const plan = withOrmDependency(request, await withEntry(context, request, joined));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
   const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(

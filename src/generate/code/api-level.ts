@@ -16,6 +16,7 @@ const FEATURES = {
   indirectWrites: 4,
   phpAfterCommit: 4,
   quietScope: 5,
+  recovery: 5,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -32,7 +32,7 @@ export function renderPresentLibrary(workspace: Workspace, library: ServiceConfi
 
 /** A library gets these files as a service does. The others forward to the service. */
 function isCopied(name: string): boolean {
-  return name.startsWith('buses/') || name === 'legacy-send.ts' || name === 'pool-registry.ts';
+  return name.startsWith('buses/') || ['legacy-send.ts', 'pool-registry.ts', 'recover-with.ts'].includes(name);
 }
 
 function placeLibraryFiles(

@@ -28,7 +28,7 @@ export function renderSupportFiles(
   return renderWithImports({ service, tables, style, has }, templates);
 }
 
-/** Returns the run time behind a service's entry, and the recorded files that its code imports directly. The relay is not in it. */
+/** Returns the run time behind a service's entry, and the recorded files that its code imports directly. Of the relay it has only the publishers, which recovery may use. */
 export function renderUsedRuntime(
   workspace: Workspace,
   service: ServiceConfig,
@@ -37,9 +37,11 @@ export function renderUsedRuntime(
 ): NewFile[] {
   const direct = [...recorded]
     .map((name) => joinPath(service.outbox, name))
-    .filter((file) => isRuntimeFile(service, file))
+    .filter((file) => isRuntimeFile(service, file) || withoutExtension(file) === joinPath(service.outbox, 'recovery'))
     .map((file) => withoutExtension(nameInLayout(service, file)))
-    .filter((stem) => /^(?:buses\/|check\/)?[\w-]+$/.test(stem));
+    .filter((stem) =>
+      /^(?:(?:buses|check|recovery|recovery\/resend)\/)?[\w-]+$|^relay\/(?:[\w-]+-publisher|setting)$/.test(stem),
+    );
   const names = [...exportedStems(workspace, service), ...direct]
     .map((stem) => `${stem}.ts`)
     .filter((name) => hasTemplate(`outbox/${name}`));

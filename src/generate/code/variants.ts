@@ -57,6 +57,8 @@ export function variantOf(name: string, stack: Stack): string {
   switch (name) {
     case 'rows.ts':
       return byDatabase[database ?? 'postgresql'];
+    case 'recovery/rows.ts':
+      return `recovery/${byDatabase[database ?? 'postgresql']}`;
     case 'note-rows.ts':
       return `note-${byDatabase[database ?? 'postgresql']}`;
     case 'read-back.ts':

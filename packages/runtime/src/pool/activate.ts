@@ -5,6 +5,7 @@ import type { Transaction } from '../database.js';
 import { driver } from '../driver.js';
 import { fail, joins, openFrame, runtime } from '../scope.js';
 import type { RecordedDelivery, Scope } from '../scope.js';
+import { findOpenPools } from './alone.js';
 import { limits } from './pool.js';
 import { QuietScope } from './quiet-scope.js';
 
@@ -24,6 +25,7 @@ interface Delivery {
 export function activate(transact: Transact = throughOrm): void {
   joins.isActive = true;
   joins.afterError = waitForBranches;
+  joins.findPools = findOpenPools;
   joins.createQuiet = (scope) => new QuietScope(scope);
   // A shared library may enlist its queries for another service.
   runtime['enlist'] ??= (target: unknown) => target;

@@ -11,8 +11,21 @@ export type Work = (handle: Handle) => Promise<void>;
 
 const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', { joined: null, used: null });
 
-export function notePool(pool: Pool, state: 'joined' | 'used'): void {
+/** Oldest first. A process that makes pools again and again without closing them must not keep them all. */
+const open = processWide('openPools', new Set<Pool>());
+const maxOpen = 8;
+/** For clients that are made later than their join. Each notes its pool if there is one by now. */
+export const lateJoins = processWide<(() => void)[]>('lateJoins', []);
+
+export function notePool(pool: Pool, state: 'joined' | 'used' | 'closed'): void {
+  if (state === 'closed') return void open.delete(pool);
   known[state] = pool;
+  if (open.add(pool).size > maxOpen) open.delete(Array.from(open)[0] ?? pool);
+}
+
+export function findOpenPools(): readonly Pool[] {
+  if (known.joined === null && known.used === null) for (const join of lateJoins) join();
+  return Array.from(open);
 }
 
 /** Returns the pool for a scope that has sent no statement. A unit test must not be the first to connect. */
@@ -23,14 +36,14 @@ export function findProcessPool(): Pool | null {
 export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
   // A note that waits may follow the close of its pool. Prisma and MongoDB would connect again, and Jest fails on a late warning.
   const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
-  const alone = (work: Work): Promise<void> => runAlone(pool, work);
+  const alone = (work: Work, isOneStatement?: boolean): Promise<void> => runAlone(pool, work, isOneStatement);
   return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });
 }
 
-/** Only on MySQL does a note take two statements. */
-async function runAlone(pool: Pool, work: Work): Promise<void> {
+/** Only on MySQL does work that locks rows take several statements, and so a transaction. */
+export async function runAlone(pool: Pool, work: Work, isOneStatement = false): Promise<void> {
   const connection = await pool.acquire();
-  const needsTransaction = pool.dialect === 'mysql' && connection.resumeTransaction?.() !== true;
+  const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
   let isBroken = true;
   try {
     if (needsTransaction) await connection.begin(true);

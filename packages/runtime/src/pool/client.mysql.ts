@@ -4,6 +4,7 @@ import { inTrace } from '../scope-trace.js';
 import { bindToScope } from '../scope.js';
 import { activate } from './activate.js';
 import { checkEarlierWrapper } from './checkout.js';
+import { settleBefore } from './closing.js';
 import { ignore, isAnswer, isJoinable, joined, requireMember } from './pool.js';
 import { bindCallback, overlay, releaseStandIn, SqlPool } from './sql-pool.js';
 import type { Client, Route } from './sql-pool.js';
@@ -252,6 +253,7 @@ function joinOne(given: object, database: object): object {
     },
     database,
   );
+  settleBefore(target, 'end', pool);
   target.getConnection = (callback) => {
     if (waiting.has(callback)) return getConnection(callback);
     const borrowed = pool.borrow();

@@ -2,6 +2,7 @@ import { hasMethod, propertyOf } from '../driver-types.js';
 import { inTrace } from '../scope-trace.js';
 import { bindToScope, outside } from '../scope.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
+import { settleBefore } from './closing.js';
 import { sendBatch, takesBatches } from './pg-batch.js';
 import { ignore, isAnswer, isJoinable, joined } from './pool.js';
 import { bindCallback, overlay, SqlPool } from './sql-pool.js';
@@ -101,6 +102,7 @@ export function joinDriverPool(given: unknown): void {
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });
+  settleBefore(target, 'end', pool);
   methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));

@@ -3,6 +3,7 @@ import { outside } from '../scope.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { client } from './client.js';
 import type { Raw } from './client.js';
+import { settleBefore } from './closing.js';
 import { ignore, isJoinable, joined, requireMember } from './pool.js';
 import { releaseStandIn, SqlPool } from './sql-pool.js';
 
@@ -45,6 +46,7 @@ export function joinKnex(knex: unknown): void {
       target.pool?._executeEventHandlers?.('acquireSuccess', id, standIn);
     },
   });
+  settleBefore(target, 'destroy', pool);
   methods.acquireConnection = () => pool.borrow() ?? outside(acquire).then((raw) => pool.watch(raw));
   methods.releaseConnection = (connection) =>
     releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);

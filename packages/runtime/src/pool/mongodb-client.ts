@@ -5,7 +5,8 @@ import { processWide } from '../process-wide.js';
 import { currentTrace, inTrace, noteStatement } from '../scope-trace.js';
 import { maskIds } from '../scope-trace-text.js';
 import { activate } from './activate.js';
-import { notePool } from './alone.js';
+import { lateJoins, notePool } from './alone.js';
+import { settleBefore } from './closing.js';
 import { currentScope } from './joined-scope.js';
 import { twinOf, watchSessions, written } from './mongodb-twin.js';
 import type { SessionConnection, Twin } from './mongodb-twin.js';
@@ -75,13 +76,17 @@ export function joinTopology(getClient: () => unknown): void {
   olderClients.push(getClient);
 }
 
-/** Joins the clients that pass a test. The prototypes are those of their driver's classes. */
+/** Joins the client that `getClient` returns, which may change. The prototypes are those of its driver's classes. */
 export function joinClients(
   prototypes: Readonly<Record<'collection' | 'client', object>>,
-  isJoined: (client: unknown) => boolean,
+  getClient: () => unknown,
 ): void {
   const { collection, client } = prototypes;
-  tests.push(isJoined);
+  tests.push((each) => each !== undefined && each === getClient());
+  lateJoins.push(() => {
+    const pool = propertyOf(getClient(), 'topology') === undefined ? null : poolOf(getClient());
+    if (pool !== null) notePool(pool, 'joined');
+  });
   activate(transact);
   if (joined.has(collection)) return;
   joined.add(collection);
@@ -204,6 +209,7 @@ function poolOf(given: unknown): Pool<SessionConnection> | null {
     acquire: () => Promise.resolve(connect(client)),
   };
   pools.set(client, pool);
+  settleBefore(client, 'close', pool);
   return pool;
 }
 

@@ -2,6 +2,7 @@ import { readFile } from 'fs';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { processWide } from '../process-wide.js';
 import { currentTrace, noteStatement } from '../scope-trace.js';
+import { settleBefore } from './closing.js';
 import { currentScope } from './joined-scope.js';
 import { ignore, isAnswer, requireMember } from './pool.js';
 import type { Statement } from './pool.js';
@@ -119,6 +120,7 @@ export function joinPostgresJs(sql: Sql): Sql {
   );
   const [direct, reserve, begin] = [handlerOf(sql), sql.reserve.bind(sql), sql.begin.bind(sql)];
   const pool = new SqlPool(client, { acquire: reserve, release });
+  settleBefore(sql, 'end', pool);
   const handler: Handler = (query) => {
     const scope = currentScope();
     if (scope === null) return direct(traced(query));

@@ -7,6 +7,7 @@ import type { EarlyReason } from '../scope-reports.js';
 import { traceEarlyCommit } from '../scope-trace.js';
 import { frames, nameOf, openFrame, outside, rowsOf } from '../scope.js';
 import type { Frame, Scope } from '../scope.js';
+import { yieldToNotes } from '../send-notes.js';
 import { endsInTime, findProcessPool, notesIn, runAloneInTime } from './alone.js';
 import type { Work } from './alone.js';
 import { Backstop } from './backstop.js';
@@ -320,7 +321,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       ).catch((error: unknown) => ({ error }));
       if (failure !== null)
         console.error(
-          `outbox: the rows ${ids.join(', ')} could not be withdrawn, so the relay will send them.`,
+          `outbox: the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`,
           failure.error,
         );
     };
@@ -386,8 +387,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.isUncommitted) await this.commitInTurn(null);
     else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn(null);
     await this.finishSends();
-    // A pool hands out a free connection for the note on the next tick, and none once the caller has closed it.
-    if (this.sends.hasNoted) await new Promise<void>((resolve) => process.nextTick(resolve));
+    if (this.sends.hasNoted) await yieldToNotes();
   }
 }
 

@@ -1,8 +1,10 @@
 import type { RunAlone } from '../crash-pass.js';
+import type { OnSent } from '../legacy-send.js';
 import type { QuietMessage } from '../scope-quiet.js';
 import { tracing } from '../scope-trace.js';
-import { joins, outside, traceCommit } from '../scope.js';
+import { isNoted, joins, outside, traceCommit, watchOutcome } from '../scope.js';
 import type { Deferred } from '../scope.js';
+import { holdRows, recovery, releaseRows, waitForKill } from '../under-way.js';
 
 /** Where the rows of messages are. */
 export interface Stored {
@@ -41,6 +43,7 @@ export class QuietSends {
   /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
   add(messages: readonly QuietMessage[], stored: Stored | null): void {
     if (messages.length === 0) return;
+    if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
     const made: Promise<void> = outside(() =>
       (this.made ?? Promise.resolve())
         .then(() => this.sendAll(messages, stored))
@@ -65,11 +68,14 @@ export class QuietSends {
   private async sendAll(messages: readonly QuietMessage[], stored: Stored | null): Promise<void> {
     const dropped: readonly Deferred[] =
       stored === null || tracing.folder === '' ? [] : await traceCommit(messages, stored.note);
+    for (const { rows } of dropped) releaseRows(rows);
     if (stored !== null) joins.afterStore?.();
     let failure: Failure | null = null;
     const skipped: QuietMessage[] = [];
     for (const message of messages) {
       const { rows, frame, isAlwaysSent = false } = message;
+      if (recovery.dying !== null)
+        await waitForKill(messages.slice(messages.indexOf(message)).flatMap((each) => each.rows));
       failure ??= this.failure;
       // Work that began before the failed send goes on without it.
       if (failure !== null && (frame.messagesBefore ?? Infinity) > failure.position) {
@@ -86,8 +92,10 @@ export class QuietSends {
 
   private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
     const { mode, rows, isCall = false } = message;
-    const run = async (): Promise<unknown> => await message.run(this.onSentOf(message, stored));
+    const onSent = this.onSentOf(message, stored);
+    const run = async (): Promise<unknown> => await message.run(onSent);
     const running = run().catch(async (error: unknown) => {
+      onSent?.fail?.();
       if (mode !== 'awaited')
         return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
       await withdraw([message], stored);
@@ -99,19 +107,20 @@ export class QuietSends {
   /** The legacy code would not have reached these messages. The first that the code awaits throws the error. */
   private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
     await withdraw(messages, stored, failure.withdraws);
-    for (const { caller, mode } of messages) {
+    for (const { caller, mode, rows } of messages) {
+      releaseRows(rows);
       if (caller !== undefined && mode === 'awaited') this.failure = null;
       if (mode === 'awaited') caller?.reject(failure.error);
       else caller?.resolve();
     }
   }
 
-  private onSentOf({ rows, reportsSend }: QuietMessage, stored: Stored | null): (() => void) | undefined {
-    if (stored === null || reportsSend !== true) return undefined;
-    return () => {
+  private onSentOf(message: QuietMessage, stored: Stored | null): OnSent | undefined {
+    if (stored === null || message.rows.length === 0) return undefined;
+    return watchOutcome(message, () => {
       this.hasNoted = true;
-      stored.note(rows.map(({ id }) => id));
-    };
+      stored.note(message.rows.map(({ id }) => id));
+    });
   }
 }
 

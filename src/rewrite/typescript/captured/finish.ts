@@ -1,6 +1,8 @@
 /** Turns the planned scopes of a handler into the result of its rewrite. */
-import type { CodemodResult, Protection } from '../../../core/outcome.js';
-import { findCodeFile } from '../../../generate/code/language.js';
+import type { CodemodResult, NewFile, Protection } from '../../../core/outcome.js';
+import { codeFile, findCodeFile } from '../../../generate/code/language.js';
+import { readRecovery } from '../../../generate/code/recovery.js';
+import { planRecovery } from '../recovery/plan-recovery.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Verdict } from '../../engine/verdict.js';
 import type { Finding } from '../../../core/finding.js';
@@ -60,6 +62,7 @@ export function finishScopes(
   const routes = new Map(
     scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
   );
+  if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
   for (const { span, renderOptions, onError, isDecorated } of placed) {
@@ -80,6 +83,22 @@ export function finishScopes(
     answers,
     protection,
   };
+}
+
+/** Changes the new route files, and edits those that an earlier rewrite has left out of recovery. */
+function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): void {
+  const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
+  for (const { state, events } of scopes) {
+    const { workspace, service } = state.code.context;
+    for (const { route, steps } of events) {
+      const file = codeFile(workspace, service, `routes/${route.stem}`);
+      const before = texts.get(file) ?? workspace.read(file) ?? '';
+      const content = planRecovery(state, { route, file: { file, content: before }, publishes: steps });
+      texts.set(file, content);
+      if (routes.has(file)) routes.set(file, { file, content });
+      else if (content !== before) state.edits.set.replace(file, { start: 0, end: before.length }, content);
+    }
+  }
 }
 
 export const GAINS_ID =

@@ -19,12 +19,12 @@ export interface ScopeEvent {
   readonly mode: SendMode;
   /** Null if an earlier rewrite has written the route. */
   readonly file: NewFile | null;
+  /** The publishes whose messages take the route. */
+  readonly steps: readonly PublishStep[];
 }
 
 /** A route, and the publishes whose messages take it. */
-export interface RoutedPublishes extends Omit<ScopeEvent, 'mode'> {
-  readonly steps: readonly PublishStep[];
-}
+export type RoutedPublishes = Omit<ScopeEvent, 'mode'>;
 
 type Address = Omit<NewRoute, 'name' | 'stem'>;
 
@@ -34,10 +34,9 @@ const plannedFiles = oncePerObject<Verdict, Map<string, string>>(() => new Map()
 
 /** Returns one event for each route of the span. `separateModes` has given the publishes of a route one mode. */
 export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, SendMode>): readonly ScopeEvent[] {
-  return planRoutes(state, [...modes.keys()]).map(({ route, file, steps: [step] }) => ({
-    route,
-    file,
-    mode: (step && modes.get(step)) ?? 'awaited',
+  return planRoutes(state, [...modes.keys()]).map((routed) => ({
+    ...routed,
+    mode: (routed.steps[0] && modes.get(routed.steps[0])) ?? 'awaited',
   }));
 }
 
@@ -86,7 +85,7 @@ function placeRoute(
   { code, verdict }: PlanState,
   address: Address,
   taken: ReadonlySet<string>,
-): Omit<ScopeEvent, 'mode'> {
+): Pick<ScopeEvent, 'route' | 'file'> {
   const { workspace, service, event } = code.context;
   const listed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? [];
   for (let attempt = 0; ; attempt += 1) {

@@ -45,6 +45,7 @@ const EXPORTED_BY = {
   captureCall: 'capture',
   sendAs: 'capture',
   noteSend: 'legacy-send',
+  recoverWith: 'recover-with',
 } as const;
 
 /** These buses store fields that the `buses/message` of release 0.2.0 does not know. */
@@ -264,6 +265,18 @@ export class ScopeEdits implements SpanEdits {
     if (!isDirect) this.exported.push({ stem, names: [name] });
     const target = isDirect ? codeFile(workspace, owner, stem) : entryFile(workspace, owner);
     this.set.need(fileOf(at), name, generatedSpecifier(this.code.project, at.getSourceFile(), fileOf(at), target));
+  }
+
+  /** Whether the file of a node can get a function of the service, or of a library's own folder. */
+  canImportInto(at: ts.Node): boolean {
+    return isOwnFile(this.code, fileOf(at)) || typeof libraryAround(this.code, fileOf(at)) !== 'string';
+  }
+
+  /** Adds files of the run time that a route imports. */
+  needTemplates(names: readonly string[]): void {
+    const { service } = this.code.context;
+    const { stems } = getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() }));
+    for (const name of names) stems.add(name.replace(/\.ts$/, ''));
   }
 
   /** Imports something of the project or of a package into the file of a node. */

@@ -22,6 +22,7 @@ import {
 import { linesAround } from '../../../editing/edits.js';
 import { indentAt, quoted } from '../../../editing/style.js';
 import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type Step } from '../trace/trace.js';
+import { asksForClient } from '../trace/client-publish.js';
 import { hasExit, isTail, useOf } from '../trace/uses.js';
 import { toBlock } from './wrap.js';
 import { isLogging, isTelemetry } from '../trace/external-calls.js';
@@ -84,14 +85,6 @@ function isLog(statement: ts.Statement): boolean {
   return (
     ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression)
   );
-}
-
-export function asksForClient({ client }: PublishStep, condition: ts.Node): boolean {
-  const text = unwrap(client).getText();
-  const isMatch = (node: ts.Node): boolean =>
-    node.getText() === text ||
-    (ts.isIdentifier(node) && /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text));
-  return findIn(condition, isMatch) !== undefined;
 }
 
 function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): readonly Step[] {

@@ -1,8 +1,8 @@
 import { ts } from '../../../core/typescript.js';
-import { unwrap } from '../../../editing/ast.js';
+import { findIn, unwrap } from '../../../editing/ast.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import type { Code } from './code.js';
-import type { Frame, Step } from './trace.js';
+import type { Frame, PublishStep, Step } from './trace.js';
 
 /** Reads a publish on a known client. `node` is the call itself, or the `captureCall` around it. */
 export function findClientPublish(
@@ -29,4 +29,13 @@ function bareClient(code: Code, written: ts.Expression): ts.Expression {
   const isWrap = ts.isCallExpression(node) && /^(?:capture|noteSend)$/.test(code.generatedName(node) ?? '');
   const inner = isWrap ? node.arguments.at(-1) : undefined;
   return inner === undefined ? written : bareClient(code, inner);
+}
+
+/** True for a condition such as `!this.channel` or `isConnected`. */
+export function asksForClient({ client }: PublishStep, condition: ts.Node): boolean {
+  const text = unwrap(client).getText();
+  const isMatch = (node: ts.Node): boolean =>
+    node.getText() === text ||
+    (ts.isIdentifier(node) && /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text));
+  return findIn(condition, isMatch) !== undefined;
 }

@@ -38,6 +38,8 @@ interface Outcome {
 }
 
 const SCOPE = /\b[wW]ith(?:Out|In)box\(/g;
+const CAPTURE = /\bcapture(?:Call)?\(/g;
+const OFFER = /\brecoverWith\(/g;
 const CORE = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
 
 /**
@@ -65,7 +67,12 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
         ...placesOfNotedSends(workspace, config, record, others),
         ...placesOfWrappers(record, others),
       ]);
+  // A capture that stays for another scope still needs its client offered to recovery.
+  const keepsCapture = undos.some(({ parts }) =>
+    parts.some(({ place, hunk }) => inScopes.has(place) && removes(hunk, CAPTURE)),
+  );
   const choose: Choice = (part, { file }) => {
+    if (keepsCapture && removes(part.hunk, OFFER) && !own.has(part.place)) return null;
     if (!inScopes.has(part.place)) return part.hunk;
     if (!own.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
@@ -247,8 +254,13 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Out
 
 /** Takes back what is no longer needed of an earlier undo's remainder. If its lines were edited, it all stays. */
 function takeRemainder(workspace: Workspace, record: UndoRecord, inScopes: ReadonlySet<string>): Outcome {
+  const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => inScopes.has(place)));
   const choose: Choice = ({ place, hunk }, undo) =>
-    inScopes.has(place) || locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null ? null : hunk;
+    inScopes.has(place) ||
+    (keepsCapture && removes(hunk, OFFER)) ||
+    locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null
+      ? null
+      : hunk;
   try {
     return takeBack(workspace, record, choose, () => false);
   } catch (error) {

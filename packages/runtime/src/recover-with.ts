@@ -1,0 +1,25 @@
+/** Takes a client of the service, and sends the waiting messages that belong to it. It never rejects. */
+export type UseClient = (client: unknown) => Promise<void>;
+
+/** Gets a client ready, passes it to `send`, and closes what it has opened. */
+export type OpenClient = (send: UseClient) => unknown;
+
+/** One for the process: a shared library has a copy of this file. */
+const clientsKey = Symbol.for('outboxify.clients.v1');
+const shared = globalThis as unknown as { [clientsKey]?: Map<string, OpenClient[]> };
+const clients = (shared[clientsKey] ??= new Map<string, OpenClient[]>());
+
+/** A class may be constructed for each request. The first and the last entries are kept. */
+const maxEntries = 100;
+
+/** Tells recovery how to reach a broker's client. `name` is the one that routes give to `recoverRoute`. */
+export function recoverWith(name: string, open: OpenClient): void {
+  const entries = clients.get(name) ?? [];
+  clients.set(name, entries);
+  if (entries.push(open) > maxEntries) entries.splice(maxEntries / 2, 1);
+}
+
+/** Returns the entries of a name, the newest first. */
+export function findClients(name: string): readonly OpenClient[] {
+  return [...(clients.get(name) ?? [])].reverse();
+}

@@ -1,0 +1,91 @@
+import { propertyOf } from '../../driver-types.js';
+import { toCapturedAwsEntry } from '../../relay/aws-entry.js';
+import { bytesOf, delayOf, optionsOf, without } from '../../relay/captured.js';
+import type { Fields } from '../../relay/captured.js';
+import type { CapturedOutboxMessage } from '../../relay/publisher.js';
+import type { Resender } from '../types.js';
+
+/** The class of a command in version 3 of the SDK. Version 2 has none. */
+type Command = new (input: never) => unknown;
+
+const maxDelaySeconds = 900;
+
+/** Sends through a client of SQS, or through the SqsService of @ssut/nestjs-sqs. */
+export function sqsResender(command?: Command): Resender {
+  return {
+    fits: (client, message) => isInRegion(findSqsClient(client, message.delivery.destination), message),
+    send(client, message) {
+      const delay = delayOf(message.delivery);
+      return request(findSqsClient(client, message.delivery.destination), command ?? 'sendMessage', {
+        ...entryOf(message),
+        QueueUrl: message.delivery.destination,
+        MessageBody: bytesOf(message).toString(),
+        ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }),
+      });
+    },
+  };
+}
+
+export function snsResender(command?: Command): Resender {
+  return {
+    fits: isInRegion,
+    send(client, message) {
+      const { target = 'TopicArn' } = optionsOf(message.delivery) as { readonly target?: string };
+      return request(client, command ?? 'publish', {
+        ...entryOf(message),
+        [target]: message.delivery.destination,
+        Message: bytesOf(message).toString(),
+      });
+    },
+  };
+}
+
+export function eventBridgeResender(command?: Command): Resender {
+  return {
+    fits: isInRegion,
+    async send(client, message) {
+      const { destination, name } = message.delivery;
+      const entry = {
+        Time: new Date(message.occurredAt ?? Date.now()),
+        ...optionsOf(message.delivery),
+        EventBusName: destination,
+        DetailType: name,
+        Detail: bytesOf(message).toString(),
+      };
+      const answer = await request(client, command ?? 'putEvents', { Entries: [entry] });
+      const { ErrorCode: code, ErrorMessage: reason } = Object(
+        propertyOf(propertyOf(answer, 'Entries'), '0'),
+      ) as Fields;
+      if (typeof code === 'string') throw new Error(`${code}: ${String(reason)}`);
+    },
+  };
+}
+
+/** Version 3 tells its region through a function. */
+async function isInRegion(client: unknown, { delivery }: CapturedOutboxMessage): Promise<boolean> {
+  const region = propertyOf(propertyOf(client, 'config'), 'region');
+  const own = typeof region === 'function' ? await (region as () => unknown)() : region;
+  return client !== undefined && (delivery.region === undefined || own === delivery.region);
+}
+
+function findSqsClient(client: unknown, queueUrl: string): unknown {
+  const producers = propertyOf(client, 'producers');
+  if (!(producers instanceof Map)) return client;
+  const all: unknown[] = Array.from(producers.values());
+  return propertyOf(
+    all.find((each) => propertyOf(each, 'queueUrl') === queueUrl),
+    'sqs',
+  );
+}
+
+function entryOf(message: CapturedOutboxMessage): Fields {
+  return without(toCapturedAwsEntry(message), 'Id');
+}
+
+function request(client: unknown, command: Command | string, input: object): Promise<unknown> {
+  const call = (method: string, given: unknown): unknown =>
+    Reflect.apply(propertyOf(client, method) as () => unknown, client, [given]);
+  return typeof command === 'string'
+    ? (call(command, input) as { promise(): Promise<unknown> }).promise()
+    : (call('send', new command(input as never)) as Promise<unknown>);
+}

@@ -1,0 +1,14 @@
+import { propertyOf } from '../../driver-types.js';
+import { addCapturedJob } from '../../relay/captured-jobs.js';
+import type { Resender } from '../types.js';
+
+type Queue = Parameters<typeof addCapturedJob>[0];
+
+/** Adds a job to a Queue of BullMQ or Bull. */
+export const jobResender: Resender = {
+  fits(queue, { delivery: { destination, prefix = '' } }) {
+    const own = propertyOf(propertyOf(queue, 'opts'), 'prefix') ?? propertyOf(queue, 'keyPrefix') ?? 'bull';
+    return propertyOf(queue, 'name') === destination && own === prefix;
+  },
+  send: (queue, message) => addCapturedJob(queue as Queue, message.delivery.name ?? '', message),
+};

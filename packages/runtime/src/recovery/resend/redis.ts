@@ -1,0 +1,25 @@
+import { propertyOf } from '../../driver-types.js';
+import { capturedCommand } from '../../relay/redis-stream.js';
+import type { Resender } from '../types.js';
+
+interface Redis {
+  publish(...args: unknown[]): unknown;
+  xadd?(...args: unknown[]): unknown;
+  sendCommand(command: unknown[]): unknown;
+}
+
+/** Sends through a client of ioredis or node-redis, or a RedisPubSub of graphql-redis-subscriptions. */
+export const redisResender: Resender = {
+  fits(client, { delivery }) {
+    const prefix = propertyOf(propertyOf(client, 'options'), 'keyPrefix') ?? propertyOf(client, '_keyPrefix') ?? '';
+    const isStream = delivery.options !== undefined;
+    return !isStream || (prefix as string | Buffer).toString() === (delivery.prefix ?? '');
+  },
+  async send(client, message, route) {
+    const redis = (propertyOf(client, 'redisPublisher') ?? client) as Redis;
+    const command = capturedCommand(route, message);
+    if (route.transport === 'redis-pubsub') return await redis.publish(...command.slice(1));
+    // ioredis adds its prefix to the key.
+    return await (redis.xadd?.(message.delivery.destination, ...command.slice(2)) ?? redis.sendCommand(command));
+  },
+};

@@ -1,0 +1,18 @@
+import { bytesOf, headersOf, optionsOf } from '../../relay/captured.js';
+import type { Resender } from '../types.js';
+
+interface Sender {
+  readonly entityPath: string;
+  sendMessages(message: object): Promise<unknown>;
+}
+
+/** Sends through a sender of Azure Service Bus. */
+export const serviceBusResender: Resender = {
+  fits: (sender, { delivery }) => (sender as Sender).entityPath === delivery.destination,
+  send: (sender, message) =>
+    (sender as Sender).sendMessages({
+      ...optionsOf(message.delivery),
+      body: bytesOf(message),
+      applicationProperties: headersOf(message.delivery),
+    }),
+};

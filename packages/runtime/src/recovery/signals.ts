@@ -1,0 +1,43 @@
+// A process that is told to stop writes the notes of its sends first.
+import { setTimeout } from 'timers';
+import { settleSends } from '../pool/closing.js';
+import { processWide } from '../process-wide.js';
+import { flushSendNotes } from '../send-notes.js';
+import { recovery } from '../under-way.js';
+
+type Signal = 'SIGTERM' | 'SIGINT';
+
+const watched = processWide('watchedSignals', new Set<Signal>());
+
+/** A process that outlives its signal for this long is not stopping. */
+const resumeMs = 60_000;
+const killMs = 200;
+
+/** A listener cannot run in a process that hangs, so Ctrl-C gets one only if the service has its own. */
+export function watchSignals(): void {
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    if (watched.has(signal) || (signal === 'SIGINT' && process.listenerCount(signal) === 0)) continue;
+    watched.add(signal);
+    // It is gone when the service's own listeners run, some of which count the others.
+    process.prependOnceListener(signal, () => onSignal(signal));
+  }
+}
+
+function onSignal(signal: Signal): void {
+  recovery.isStopping = true;
+  const resume = (): void => {
+    recovery.isStopping = false;
+    watched.delete(signal);
+  };
+  setTimeout(resume, resumeMs).unref();
+  if (process.listenerCount(signal) > 0) void flushSendNotes();
+  else recovery.dying = die(signal);
+}
+
+/** Without a listener of its own, the process would have ended at once. */
+async function die(signal: Signal): Promise<void> {
+  await settleSends();
+  process.kill(process.pid, signal);
+  await new Promise((resolve) => setTimeout(resolve, killMs));
+  recovery.dying = null;
+}

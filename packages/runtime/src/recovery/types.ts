@@ -1,0 +1,58 @@
+import type { CapturedRoute } from '../delivery.js';
+import type { CapturedOutboxMessage } from '../relay/publisher.js';
+
+/** Repeats a stored message on one kind of client. */
+export interface Resender {
+  /** Whether the message was sent through a client like this one. By default, any client of its name will do. */
+  fits?(client: unknown, message: CapturedOutboxMessage): boolean | Promise<boolean>;
+  /** If two clients of one name differ in this value, nothing tells which one a message is for. */
+  identify?(client: unknown): unknown;
+  /** Resolves when the broker has the message. */
+  send(client: unknown, message: CapturedOutboxMessage, route: CapturedRoute): Promise<unknown>;
+}
+
+/** Which pending rows are due. */
+export interface DueRows {
+  readonly types: readonly string[];
+  /** How long a row must have been available. */
+  readonly graceMs: number;
+  /** False: only rows whose send was never confirmed. */
+  readonly isAll: boolean;
+}
+
+export interface Claim extends DueRows {
+  readonly limit: number;
+  /** For how long the rows are unavailable afterwards. */
+  readonly holdMs: number;
+}
+
+export interface RecoveredRow {
+  readonly id: string;
+  readonly type: string;
+  readonly aggregateId: string;
+  readonly payload: string;
+  readonly storedDelivery: string | null;
+  readonly traceparent?: string | null;
+  /** The column `last_error`. */
+  readonly note: string | null;
+  /** Before this claim, which counts one more. */
+  readonly attempts: number;
+  readonly ageSeconds: number;
+}
+
+/** What becomes of a row that was claimed and not sent. */
+export interface Postponed {
+  readonly id: string;
+  readonly status: 'pending' | 'failed';
+  readonly note: string | null;
+  readonly attempts: number;
+  readonly delayMs: number;
+}
+
+/** How rows are closed. */
+export interface Closing {
+  /** The new `last_error`. A row whose send cannot be confirmed keeps saying so. */
+  readonly note: string | null;
+  /** Whether payload and delivery are emptied. */
+  readonly clears: boolean;
+}

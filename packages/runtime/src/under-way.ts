@@ -1,0 +1,42 @@
+// What scopes and recovery share: the rows whose sends this process has not finished yet.
+import { processWide } from './process-wide.js';
+import type { Handle } from './run.js';
+
+/** Set by `startRecovery`. */
+export interface RecoveryHooks {
+  /** Closes the rows of successful sends by one statement. Null if a relay sends every row, so that they are only noted. */
+  readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
+  /** Called when a row is held. */
+  onHold(): void;
+  /** Takes a note that has failed, to write it later. */
+  retry(note: () => void): void;
+}
+
+export const recovery = processWide('recovery', {
+  hooks: null as RecoveryHooks | null,
+  /** The process has been told to stop, so notes are written without delay. */
+  isStopping: false,
+  /** Set while the process is about to be killed. No send may begin, since its note would be lost. */
+  dying: null as Promise<void> | null,
+});
+
+/** The ids of the rows that this process keeps from being recovered. The value is true once a heartbeat has seen the row. */
+export const heldRows = processWide('heldRows', new Map<string, boolean>());
+
+export function holdRows(rows: readonly { readonly id: string }[]): void {
+  if (recovery.hooks === null || rows.length === 0) return;
+  for (const { id } of rows) heldRows.set(id, false);
+  recovery.hooks.onHold();
+}
+
+export function releaseRows(rows: readonly { readonly id: string }[]): void {
+  for (const { id } of rows) heldRows.delete(id);
+}
+
+/** Waits for the end of a process that is being killed. It goes on only if the signal is ignored, as it is for process 1. */
+export async function waitForKill(unsent: readonly { readonly id: string }[]): Promise<void> {
+  const held = unsent.filter(({ id }) => heldRows.has(id));
+  releaseRows(held);
+  await recovery.dying;
+  holdRows(held);
+}

@@ -1,0 +1,36 @@
+import { supports } from '../../generate/code/api-level.js';
+import { joinExports } from '../../generate/code/join.js';
+import { renderRecoveryFiles } from '../../generate/code/recovery.js';
+import { hasTableCode } from '../../generate/code/table-code.js';
+import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
+import { isExported } from '../../workspace/entry.js';
+
+const NOTICE =
+  'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
+
+/** The first outbox of a service with a joined pool comes with recovery. */
+export function withRecovery(
+  { workspace, config, service: given, role }: MigrationRequest,
+  plan: MigrationPlan,
+): MigrationPlan {
+  const service = { ...given, database: plan.database };
+  const isJoined = joinExports(plan.code).length > 0 || isExported(workspace, service, 'joinPool');
+  const isWanted =
+    role === 'outbox' &&
+    service.runtime !== undefined &&
+    service.form !== 'explicit' &&
+    plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file)) &&
+    !hasTableCode(workspace, service, role);
+  if (!isWanted || !isJoined || plan.refusals.length > 0 || !supports(workspace, service, 'recovery')) return plan;
+  const planned = new Set(plan.code.map(({ file }) => file));
+  const code = renderRecoveryFiles(workspace, service, config.tables).filter(({ file }) => !planned.has(file));
+  const added = code
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(({ file, content }) => ({ file, before: null, after: content }));
+  return {
+    ...plan,
+    changes: [...plan.changes, ...added],
+    code: [...plan.code, ...code],
+    followUps: [...plan.followUps, { code: 'recovery', message: NOTICE }],
+  };
+}

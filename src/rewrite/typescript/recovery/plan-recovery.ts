@@ -1,0 +1,88 @@
+/** Hands the routes of a rewrite to recovery, and offers it their clients. */
+import type { NewFile } from '../../../core/outcome.js';
+import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../generate/code/recovery.js';
+import type { NewRoute } from '../../../generate/code/route-file.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { describe, type PublishStep } from '../trace/trace.js';
+import { findHome, mayBeMadeLate, writeOffer, type RecoveryEdits } from './offer.js';
+import { findRecipe } from './recipe.js';
+import { clientName, throughClient, throughPublisher } from './ways.js';
+
+type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: RecoveryEdits };
+
+/** A route, its file as it is or will be, and the publishes whose messages take it. */
+export interface RouteToRecover {
+  readonly route: Pick<NewRoute, 'name' | 'type' | 'transport' | 'connection' | 'client' | 'findClient'>;
+  readonly file: NewFile;
+  readonly publishes: readonly PublishStep[];
+}
+
+/** Returns the new text of the route's file. */
+export function planRecovery(state: State, { route, file, publishes }: RouteToRecover): string {
+  const { code, verdict, edits } = state;
+  const [first] = publishes;
+  if (first === undefined) return file.content;
+  const mute = publishes.find((step) => !reportsSend(step));
+  if (mute !== undefined)
+    verdict.notes.add(
+      `${describe(mute.call)} does not report whether its send succeeded, so recovery never sends its events. They are protected once a relay runs.`,
+    );
+  const hasPublisher = /^ +publisher:/m.test(file.content);
+  const own =
+    hasPublisher || publishes.every((step) => !reportsSend(step)) ? null : offerClients(state, route, publishes);
+  if (isRecovered(file.content)) return file.content;
+  const way = own ?? (mute === undefined ? fallBack(state, route, first, file.file) : null);
+  if (way === null) return file.content;
+  const { workspace, service } = code.context;
+  const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
+  edits.needTemplates(templates);
+  return content;
+}
+
+/** A Producer of node-rdkafka only queues a message. A HighLevelProducer calls back. */
+function reportsSend({ method, call }: PublishStep): boolean {
+  return method !== 'produce' || /=>|function|callback|cb$/i.test(call.arguments.at(-1)?.getText() ?? '');
+}
+
+function offerClients(
+  state: State,
+  route: RouteToRecover['route'],
+  publishes: readonly PublishStep[],
+): RouteWay | null {
+  const { code, steps, verdict, edits } = state;
+  const offers = publishes.flatMap((step) => {
+    const recipe = findRecipe(code, steps, step);
+    const home = recipe && findHome(recipe);
+    return recipe === null || home === null || !edits.canImportInto(recipe.fn) ? [] : [{ step, recipe, home }];
+  });
+  const way = offers[0] === undefined ? null : throughClient(route, offers[0].step.bus);
+  if (way === null || offers.length < publishes.length) return null;
+  for (const { recipe, home } of offers) {
+    writeOffer(edits, clientName(route), recipe, home);
+    if (mayBeMadeLate(code, home))
+      verdict.notes.add(
+        `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
+      );
+  }
+  return way;
+}
+
+function fallBack(state: State, route: RouteToRecover['route'], step: PublishStep, file: string): RouteWay | null {
+  const { code, verdict } = state;
+  const unreached = `Recovery cannot get at ${describe(step.client)}`;
+  const publisher = throughPublisher(code, route);
+  if (publisher !== null) {
+    const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');
+    verdict.notes.add(
+      `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in '${file}'.`,
+    );
+    return publisher;
+  }
+  const way = throughClient(route, step.bus);
+  verdict.notes.add(
+    way === null
+      ? `${unreached}, so '${route.type}' is protected only once a relay runs.`
+      : `${unreached}. Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)). Until then, events of '${route.type}' that were not sent wait in the outbox.`,
+  );
+  return way;
+}

@@ -1,0 +1,5 @@
+import { startRecovery } from './recovery/start.js';
+
+// Sends the events that were stored but never sent, as after a crash.
+// OUTBOX_RECOVERY=off turns that off. A cron job can call recoverOnce().
+export const recoverOnce = startRecovery({ relay: 'none' });
