@@ -291,10 +291,10 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
 
     it('does not bring back a job that the service has sent, and that may have been dropped or cancelled', async () => {
       const sent = 'legacy publish: sent';
-      for (const options of [{ jobId: 'reminder' }, { delay: 60_000 }, { debounce: { id: 'a' } }])
+      for (const options of [{ delay: 60_000 }, { debounce: { id: 'a' } }])
         expect(await relayBacklog(options, [0], sent)).toEqual([]);
-      expect(await relayBacklog({}, [0], sent)).toEqual(['n0']);
-      expect(await relayBacklog({ jobId: 'reminder' }, [0], 'legacy publish: not confirmed')).toEqual(['n0']);
+      expect(await relayBacklog({ jobId: 'sync', removeOnComplete: true }, [9_000, 5_000], sent)).toEqual(['n0']);
+      expect(await relayBacklog({ delay: 60_000 }, [0], 'legacy publish: not confirmed')).toEqual(['n0']);
     });
 
     it.runIf(bus === bullmqBus)("makes one job of both copies where 'add' ignores 'repeat'", async () => {

@@ -307,6 +307,8 @@ describe('outboxify relay', () => {
     expect(later.files.map(({ path: file, change }) => `${change} ${file}`).sort()).toEqual([
       'created src/outbox/relay/aws-answers.ts',
       'created src/outbox/relay/aws-entry.ts',
+      'created src/outbox/relay/aws-regions.ts',
+      'created src/outbox/relay/late-ids.ts',
       'created src/outbox/relay/sqs-publisher.ts',
       'modified src/outbox/.generated.json',
       'modified src/outbox/relay/publishers.ts',

@@ -29,8 +29,9 @@ export async function addCapturedJob(queue: JobQueue, name: string, message: Cap
   const options = jobOptionsOf(message.delivery);
   const key = options['repeat'] ? undefined : (ownJobId(message) ?? deduplicationOf(options)?.id);
   // The queue may have dropped the service's job, or the service may have cancelled it. No inbox would know of either.
-  if (wasSentByService(message) && (key !== undefined || options['delay'] !== undefined)) return;
-  if (key === undefined) return void (await queue.add(name, valueOf(message), options));
+  const isSent = wasSentByService(message);
+  if (isSent && (deduplicationOf(options) !== undefined || options['delay'] !== undefined)) return;
+  if (isSent || key === undefined) return void (await queue.add(name, valueOf(message), options));
   const last = additions.get(queue) ?? new Map<string, Promise<void>>();
   additions.set(queue, last);
   const add = async (): Promise<void> => {
