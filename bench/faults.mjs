@@ -7,6 +7,7 @@
 //   node bench/faults.mjs --write                      puts the table into docs/measurements.md, too
 //   node bench/faults.mjs --keep results.jsonl         keeps what each run gave; started again, it goes on with those that are not there
 //   node bench/faults.mjs --point cut-over             only the broker's outage at dual-publish, and the cut-over after it
+//   node bench/faults.mjs --point recovery             only recovery: three replicas at dual-publish, without inbox or relay
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
 // relay are taken from the environment (OUTBOX_…). With OUTBOXIFY_TEST_POSTGRES_URL and the like it uses those servers, and leaves out
 // the runs that stop one.
@@ -17,6 +18,7 @@ import { brokers } from './faults/brokers.mjs';
 import { buildCode } from './faults/code.mjs';
 import { runCutOver } from './faults/cut-over.mjs';
 import { points } from './faults/points.mjs';
+import { recoveryFaults, runRecovery } from './faults/recovery.mjs';
 import { runOnce } from './faults/run.mjs';
 import { createServers } from './faults/servers.mjs';
 
@@ -89,6 +91,23 @@ async function cutOver() {
   if (result.missed !== proof.lost || proof.lost === 0) wrong.push(`${point}: ${result.missed} events were counted as missed, and ${proof.lost} are lost without notes`);
 }
 
+/** Without an inbox, each copy is a duplicate. Only a kill between a send and its note may cause one. */
+async function recover() {
+  const dialects = options.database === undefined ? Object.keys(titles) : [options.database];
+  const faults = recoveryFaults(options.quick === true).filter(({ point }) => point.includes(options.point ?? ''));
+  const rows = [];
+  for (const [at, fault] of faults.entries()) {
+    const dialect = dialects[(at + seed - 1) % dialects.length];
+    const result = await runRecovery({ servers, code, dialect, fault });
+    show(`${fault.point} (${titles[dialect]})`, result);
+    rows.push({ ...result, point: `${fault.point.replace('recovery: ', '')} (${titles[dialect]})` });
+    if (result.lost + result.phantom + result.stuck > 0 || result.faults === 0 || (result.twice > 0 && fault.mayRepeat !== true)) wrong.push(fault.point);
+  }
+  if (!options.write || rows.length === 0) return;
+  const line = (row) => `| ${[row.point, ...['faults', 'orders', 'recovered', 'lost', 'twice'].map((name) => row[name].toLocaleString('en'))].join(' | ')} |`;
+  writeBlock('recovery', ['| Fault | Injected | Events | Recovered | Lost | Duplicates |', '|---|--:|--:|--:|--:|--:|', ...rows.map(line)].join('\n'));
+}
+
 /** The cluster runs only the points that name it. A producer does not use the broker, so one broker is enough for its points. */
 function appliesTo(point, broker) {
   if (point.broker !== undefined || broker === 'kafka-cluster') return point.broker === broker;
@@ -107,7 +126,8 @@ try {
   else for (const run of all) await breakOne(run);
   const proof = await proving;
   await cutOver();
-  if (options.write) writeTable(proof);
+  await recover();
+  if (options.write && results.length > 0) writeTable(proof);
 } finally {
   await end();
 }
@@ -124,6 +144,10 @@ function writeTable(proof) {
     row('**all**', results),
     row('for comparison, without outbox and inbox: killed after commit', [proof]),
   ].join('\n');
+  writeBlock('faults', table);
+}
+
+function writeBlock(name, text) {
   const page = path.resolve(import.meta.dirname, '../docs/measurements.md');
-  writeFileSync(page, readFileSync(page, 'utf8').replace(/(<!-- faults -->\n)[^]*?(<!-- \/faults -->)/, (_, start, end) => `${start}${table}\n${end}`));
+  writeFileSync(page, readFileSync(page, 'utf8').replace(new RegExp(`(<!-- ${name} -->\n)[^]*?(<!-- /${name} -->)`), (_, start, end) => `${start}${text}\n${end}`));
 }

@@ -6,6 +6,7 @@ import { startKafka, startKafkaCluster } from '../../scripts/services/kafka.mjs'
 import { startMariadb } from '../../scripts/services/mariadb.mjs';
 import { startPostgres } from '../../scripts/services/postgres.mjs';
 import { startBroker } from '../../scripts/services/rabbitmq.mjs';
+import { startRedis } from '../../scripts/services/redis.mjs';
 import { createStatements } from '../../dist/src/sql/create.js';
 import { defaultTables, specOf } from '../../dist/src/sql/tables.js';
 import { withConnection } from '../../dist/src/check/schema/connection.js';
@@ -27,6 +28,7 @@ export function createServers(shared, settings = {}) {
     postgresql: () => once('postgresql', startPostgres),
     mariadb: () => once('mariadb', startMariadb),
     rabbitmq: () => once('rabbitmq', startBroker),
+    redis: () => once('redis', startRedis),
     kafka: () => once('kafka', startKafka),
     'kafka-cluster': () => once('kafka-cluster', startKafkaCluster),
     /** A database with the generated tables and those of the business. */

@@ -8,7 +8,7 @@ import { query } from '../demo/postgres.mjs';
 import { clear } from '../demo/stage.mjs';
 import { addressFile, isListening, readAddresses } from './addresses.mjs';
 
-const usage = 'Usage: ./lab start | migrate | open <title> | crash <title> | worker | relay | stop';
+const usage = 'Usage: ./lab start | migrate | open <title> | crash <title> | restart | worker | stop';
 let env = await readAddresses();
 
 async function startServers() {
@@ -56,7 +56,7 @@ async function migrate() {
  */
 async function runUntil(file, condition, flags = []) {
   if (!existsSync(file)) throw new Error(`${file} does not exist. Run 'npm run build' first.`);
-  const child = start(file, process.execPath, [...flags, file], { env: { ...env, OUTBOX_MONITORING_PORT: '0' } });
+  const child = start(file, process.execPath, [...flags, file], { env: { ...env, OUTBOX_RECOVERY_GRACE_MS: '2000' } });
   await until(file, () => {
     if (child.process.exitCode !== null) throw new Error(`${file} has ended.`);
     return condition(child.output);
@@ -81,6 +81,7 @@ async function openTicket(title, flags = []) {
   }
   if (!response.ok) throw new Error(`POST /tickets: ${response.status}\n${server.output}`);
   console.log(`POST /tickets: ${response.status} ${await response.text()}`);
+  await stop(server);
 }
 
 async function runWorker() {
@@ -108,11 +109,12 @@ async function printTickets() {
   console.log(`Duplicates that the inbox dropped: ${sum ?? 0}`);
 }
 
-async function runRelay() {
-  const unsent = async () => (await query(env.DATABASE_URL, "SELECT 1 FROM outbox WHERE status <> 'sent'")).length;
-  const before = await unsent();
-  await stop(await runUntil('dist/outbox/relay/main.js', async () => (await unsent()) === 0));
-  console.log(`Events that the relay sent: ${before}`);
+/** Runs the service, without a request, until its outbox has no event that waits. */
+async function restart() {
+  const isEmpty = async () => (await query(env.DATABASE_URL, "SELECT 1 FROM outbox WHERE status <> 'sent'")).length === 0;
+  const server = await runUntil('dist/server.js', async (output) => output.includes('listening') && (await isEmpty()));
+  await stop(server);
+  console.log(server.output.trimEnd());
 }
 
 const commands = {
@@ -121,7 +123,7 @@ const commands = {
   open: openTicket,
   crash: (title) => openTicket(title, ['--require', fileURLToPath(new URL('crash.cjs', import.meta.url))]),
   worker: runWorker,
-  relay: runRelay,
+  restart,
   stop: stopServers,
 };
 

@@ -5,6 +5,7 @@ describe('the demo', { timeout: demoTimeoutMs }, () => {
   test('shows that every event arrives and has every effect once, and leaves nothing behind', async () => {
     const { code, output } = await runDemo([]);
     expect(output).toContain('order.placed is gone');
+    expect(output).toContain("the service has sent the event itself, and logged: outbox: recovered 'order.placed'");
     expect(output).toContain('legacy loses 3, outbox loses 0');
     expect(output).toContain('Every event arrived, and had every effect once');
     expect(code).toBe(0);

@@ -449,7 +449,8 @@ export function rowsOf(message: Deferred): readonly OutboxRow[] {
 
 /** Whether a send is noted on its rows. Where recovery closes them, one that cannot be confirmed counts as sent. */
 export function isNoted({ reportsSend, frame }: Deferred): boolean {
-  return frame.options.stage === 'dual-publish' && (reportsSend === true || Boolean(recovery.hooks?.closeRows));
+  if (frame.options.stage !== 'dual-publish') return false;
+  return reportsSend === true || Boolean(recovery.hooks?.closeRows);
 }
 
 /** Returns what a send calls with its outcome. One that cannot report it is noted at once. */

@@ -64,7 +64,7 @@ export async function sendRows(
   for (const open of clients) {
     if (waiting.size === 0 || outcomes.shouldStop()) return null;
     await attempt(open, (client) => sendThrough(resender, client)).catch((error: unknown) => {
-      outage = reasonOf(error);
+      outage = reasonOf(error).replace('The outbox relay does not start: ', '');
     });
   }
   const [left] = Array.from(waiting.values());

@@ -60,11 +60,7 @@ export function findRecipe(code: Code, steps: readonly Step[], step: PublishStep
     client: isFunction ? `{ ${text === step.method ? text : `${step.method}: ${text}`} }` : text,
     after: [],
   }));
-  const isMissed = (each: Step): boolean =>
-    each.kind === 'external' &&
-    each.role === 'broker' &&
-    /\.connect\(/.test(each.node.getText()) &&
-    !recipe?.nodes.some((node) => leadsTo(node, each));
+  const isMissed = (each: Step): boolean => connects(each) && !recipe?.nodes.some((node) => leadsTo(node, each));
   // Nest's clients connect by themselves.
   return step.bus.needsToken !== true && steps.slice(0, steps.indexOf(step)).some(isMissed) ? null : recipe;
 }
@@ -130,7 +126,7 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   let isNarrowed = false;
   for (const statement of earlier.filter((each) => !kept.has(each))) {
     const isGuard = ts.isIfStatement(statement) && asksForClient(search.step, statement.expression);
-    const isSetUp = isUpkeep(search, frame, statement) && !ts.isVariableStatement(statement);
+    const isSetUp = !ts.isVariableStatement(statement) && isUpkeep(search, frame, statement);
     // Without its guard, a later statement may use a client that is not there.
     if (isSetUp && isComplete(statement) && !isNarrowed) kept.add(statement);
     else isNarrowed ||= isGuard;
@@ -181,13 +177,20 @@ function stepsIn({ steps }: Search, frame: Frame, node: ts.Node): readonly Step[
   return steps.filter((each) => isUnder(each, { frame, node }));
 }
 
-/** Whether a statement does nothing outside but connect, declare or close. A tracer does not enter a timer's callback. */
+/** Whether a statement connects, declares or closes, and neither queries nor publishes. A tracer does not enter a timer's callback. */
 function isUpkeep(search: Search, frame: Frame, statement: ts.Statement): boolean {
   const inner = stepsIn(search, frame, statement);
-  const isOfBroker = (each: Step): boolean => each.kind === 'external' && each.role === 'broker';
-  const isOther = (each: Step): boolean => !isOfBroker(each) && !(each.kind === 'external' && each.role === 'timer');
+  const isOfBroker = (each: Step): boolean => each.kind === 'external' && (each.role === 'broker' || connects(each));
   const isLateClose = /^setTimeout\([^]*\.(?:close|disconnect)\(/.test(statement.getText());
-  return isLateClose || (inner.some(isOfBroker) && !inner.some(isOther));
+  return isLateClose || (inner.some(isOfBroker) && !inner.some((each) => isQuery(each) || isPublish(each)));
+}
+
+/** A function such as `ensureConnected` may also do what the tracer does not know for a broker's. */
+function connects(step: Step): boolean {
+  if (step.kind !== 'external') return false;
+  const { role, node, parts = [node] } = step;
+  const isNamedSo = /connect|channel|init|ready|set_?up/i.test(node.getText().replace(/\([^]*/, ''));
+  return (role === 'broker' || isNamedSo) && parts.some((part) => /\.connect\(/.test(part.getText()));
 }
 
 function callNames(node: ts.Node): readonly string[] {

@@ -1,0 +1,167 @@
+import { rmSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { joined, placeRuntime } from './runtime.js';
+import { createDatabase } from './server.js';
+
+const bus = {
+  transport: 'test',
+  read: ({ args }, newId) => ({
+    messages: [
+      {
+        id: newId(),
+        payload: JSON.stringify({ id: args[0], text: '🙂' }),
+        delivery: { destination: 'items', encoding: 'json' },
+      },
+    ],
+    args,
+    result: Promise.resolve(),
+  }),
+};
+const route = { type: 'item.added', transport: 'test', destinations: ['items'] };
+const [sent, notConfirmed] = ['sent: legacy publish: sent', 'pending: legacy publish: not confirmed'];
+const outage = new Error('connect ECONNREFUSED');
+const idOf = ({ payload }) => (typeof payload === 'string' ? JSON.parse(payload) : payload).id;
+
+/** The tests that recovery has to pass on every data layer. Each pool has one connection. */
+export function describeRecovery(stack, engine, server) {
+  describe.skipIf(!server.available)(`recovery with ${stack.name} on ${engine}`, { timeout: 60_000 }, () => {
+    let runtime, database, queries, recoverOnce, resent, onResend, warn;
+    const start = (options) => (recoverOnce = runtime.load('./recovery/start.js').startRecovery(options));
+    const loop = () => new (runtime.load('./recovery/loop.js').RecoveryLoop)({ relay: 'none' });
+    const handle = (id, send, { method = 'send', ...options } = {}) =>
+      runtime
+        .withOutbox({ stage: 'dual-publish', events: [route], quiet: true, idleMs: Infinity, ...options }, async () => {
+          await queries.insert(id);
+          await runtime.capture(bus, { [method]: send })[method](id);
+        })
+        .catch(() => undefined);
+    const [succeed, fail] = [async () => undefined, () => Promise.reject(outage)];
+    const rows = async () => {
+      await runtime.flushSendNotes();
+      return Object.fromEntries((await database.rows('outbox')).map((row) => [idOf(row), row]));
+    };
+    const states = async () =>
+      Object.fromEntries(Object.entries(await rows()).map(([id, row]) => [id, `${row.status}: ${row.last_error}`]));
+    /** Moves every time in the outbox into the past. */
+    const wait = async (seconds) => {
+      await runtime.flushSendNotes();
+      const columns = ['occurred_at', 'available_at', 'sent_at'];
+      if (engine !== 'mongodb')
+        return database.query(
+          `UPDATE outbox SET ${columns.map((name) => `${name} = ${name} - INTERVAL '${seconds}' SECOND`).join(', ')}`,
+        );
+      const earlier = columns.map((name) => [name, { $subtract: [`$${name}`, seconds * 1_000] }]);
+      return database.collection('outbox').updateMany({}, [{ $set: Object.fromEntries(earlier) }]);
+    };
+
+    beforeAll(async () => {
+      runtime = joined(placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.hasOldTypeorm));
+      database = await createDatabase(engine, server.url);
+      queries = await stack.connect(runtime, database);
+      // The test's own clock decides when a row is due, however slow the machine is.
+      vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '3600000');
+      const name = `${stack.name} ${engine}`;
+      const send = async (_, message) => {
+        await onResend(idOf(message));
+        if (message.payload.includes('🙂')) resent.push(idOf(message));
+      };
+      runtime.load('./recovery/routes.js').recoverRoute(route, { client: name, resender: { send } });
+      runtime.load('./recover-with.js').recoverWith(name, (use) => use({}));
+    });
+    afterAll(async () => {
+      vi.unstubAllEnvs();
+      await queries?.close();
+      await database.drop();
+      rmSync(runtime.folder, { recursive: true });
+    });
+    beforeEach(async () => {
+      [resent, onResend] = [[], succeed];
+      warn = vi.spyOn(console, 'warn').mockImplementation(succeed);
+      vi.spyOn(console, 'error').mockImplementation(succeed);
+      start({ relay: 'none' });
+      await database.reset();
+    });
+    afterEach(() => vi.restoreAllMocks());
+
+    it('closes the row of a send that succeeds, and sends the others once, after the grace period', async () => {
+      await handle('up', succeed);
+      await handle('failed', fail);
+      await handle('down', fail, { quiet: false });
+      await handle('mute', () => true, { method: 'produce' });
+      const mute = 'sent: legacy publish: cannot be confirmed';
+      expect(await states()).toEqual({ up: sent, failed: notConfirmed, down: notConfirmed, mute });
+      expect(await recoverOnce()).toBe(0);
+      await wait(3_700);
+      const [one, other] = await Promise.all([recoverOnce(), loop().runOnce()]);
+      expect([one + other, resent.toSorted()]).toEqual([2, ['down', 'failed']]);
+      expect(await states()).toEqual({ up: sent, failed: 'sent: recovered', down: 'sent: recovered', mute });
+      expect(warn.mock.calls.filter(([text]) => text.includes("recovered 'item.added'"))).toHaveLength(2);
+    });
+
+    it('leaves a row alone while its client holds the send', async () => {
+      let deliver;
+      const handling = handle('held', () => new Promise((resolve) => (deliver = resolve)));
+      await vi.waitFor(() => expect(deliver).toBeDefined(), 30_000);
+      await handle('down', fail);
+      await wait(3_700);
+      const heart = loop();
+      await heart.beat();
+      await heart.beat();
+      await recoverOnce();
+      deliver();
+      await handling;
+      expect([resent, await states()]).toEqual([['down'], { held: sent, down: 'sent: recovered' }]);
+    });
+
+    it('counts no attempt in an outage, logs it once, and gives up a message that is rejected', async () => {
+      await handle('a', fail);
+      onResend = fail;
+      for (let round = 0; round < 2; round += 1) await wait(3_700).then(() => loop().runOnce());
+      expect((await rows()).a).toMatchObject({ status: 'pending', attempts: 0 });
+      expect(warn.mock.calls.filter(([text]) => text.includes('ECONNREFUSED'))).toHaveLength(1);
+      onResend = () => Promise.reject(new Error("It's too large."));
+      vi.stubEnv('OUTBOX_MAX_ATTEMPTS', '2');
+      await wait(3_700).then(() => loop().runOnce());
+      expect(await states()).toEqual({ a: `${notConfirmed}; It's too large.` });
+      await wait(3_700).then(() => loop().runOnce());
+      expect((await rows()).a).toMatchObject({ status: 'failed', attempts: 2 });
+      vi.stubEnv('OUTBOX_MAX_ATTEMPTS', '');
+    });
+
+    it('closes rows that were only noted, leaves those without a note, and purges old ones', async () => {
+      await handle('old', succeed);
+      await wait(15 * 86_400);
+      start({ relay: 'process' });
+      await handle('noted', succeed);
+      await handle('only', succeed, { stage: 'outbox-only' });
+      expect(await states()).toMatchObject({ noted: 'pending: legacy publish: sent' });
+      await wait(3_700).then(start({ relay: 'none' }));
+      expect([resent, await states()]).toEqual([[], { noted: sent, only: 'pending: null' }]);
+    });
+
+    it('sends every row at once as the relay inside, but not before a cut-over that it needs', async () => {
+      start({ relay: 'inside', needsCutOver: true });
+      await handle('noted', succeed);
+      await handle('only', succeed, { stage: 'outbox-only' });
+      await wait(1);
+      expect(await recoverOnce()).toBe(0);
+      expect(await start({ relay: 'inside' })()).toBe(2);
+      expect([resent, await states()]).toEqual([['noted', 'only'], { noted: 'sent: null', only: 'sent: null' }]);
+    });
+
+    it('writes a waiting note before the pool closes, and then stops', async () => {
+      let deliver;
+      const handling = handle('last', () => new Promise((resolve) => (deliver = resolve)));
+      await vi.waitFor(() => expect(deliver).toBeDefined(), 30_000);
+      runtime.limits.patienceMs = 50_000;
+      // This query has the only connection.
+      const counting = queries.count().catch(succeed);
+      deliver();
+      await handling;
+      await Promise.all([counting, queries.close()]);
+      queries = null;
+      expect(await states()).toEqual({ last: sent });
+      await expect(recoverOnce()).rejects.toThrow('has no database');
+    });
+  });
+}
