@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -47,6 +49,8 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     });
     await app.outboxify('init');
     for (const table of ['outbox', 'inbox']) await app.outboxify('migration', table, '--write');
+    // Only a project without recovery has a cut-over.
+    rmSync(path.join(app.root, 'src/Outbox/RecoverySettings.php'));
     for (const handler of ['GuestController.register', 'RoomService.close'])
       await app.outboxify('rewrite', handler, '--to', 'dual-publish', '--write');
     await app.deploy();

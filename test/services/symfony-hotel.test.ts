@@ -49,8 +49,9 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expect(await runPhpunit(php.url, app.root)).toBe('OK (3 tests, 6 assertions)');
   }
 
-  function startWorker(flags: readonly string[] = []): Started {
-    return app.start([...flags, 'bin/console', 'messenger:consume', 'async', '--sleep=0.05']);
+  /** By default it leaves the rows to the relays, whose copies the tests count. */
+  function startWorker(flags: readonly string[] = [], env: Record<string, string> = { OUTBOX_RECOVERY: 'off' }): Started {
+    return app.start([...flags, 'bin/console', 'messenger:consume', 'async', '--sleep=0.05'], env);
   }
 
   function startRelay(flags: readonly string[] = []): Started {
@@ -136,6 +137,19 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     for (const handler of handlers) await rewrite('rewrite', handler, '--to', 'dual-publish');
     expect(await handlersAt('dual-publish')).toEqual(handlers);
     expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-cut-over', 'no-relay', 'subscriber-without-inbox']);
+
+    // Without an inbox or a further process, the worker delivers the event of a killed request, and repeats no other.
+    await app.deploy();
+    expected.push(...(await useEveryHandler(app, await app.serve(), 150)));
+    expected.push(`guest ${String(await registerAndCrash('after'))} welcome`);
+    const recovering = startWorker([], { OUTBOX_IDLE_MAX_MS: '50' });
+    await eventually(() => effectsIn(database.url), ({ length }) => length >= expected.length - 1, 30_000);
+    await query(database.url, "UPDATE outbox SET available_at = available_at - interval '1 minute'");
+    await expectEffects(recovering);
+    await recovering.stop('SIGTERM');
+    expect(await withChannel((channel) => channel.checkQueue(exchange))).toMatchObject({ messageCount: 0 });
+    expect(await column("SELECT status FROM outbox WHERE last_error <> 'legacy publish: sent'")).toEqual(['sent']);
+    await query(database.url, 'DELETE FROM outbox');
 
     for (const subscriber of subscribers) await rewrite('inbox', `${subscriber}.__invoke`);
     await app.outboxify('relay', '--write');

@@ -129,6 +129,18 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect([...logged('recovery cannot run'), ...logged('Cannot send to')]).toEqual([1, 1, 1, 1]);
     });
 
+    it.runIf(dialect === 'mariadb')('leaves lastInsertId() to the handler when it closes a row', async () => {
+      await shop.database.run('CREATE TABLE counted (id INT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 7');
+      const id = await shop.run(`
+        $db = $this->em->getConnection();
+        return $this->outbox->quiet()->dualPublish([OrderPlaced::class], function () use ($db) {
+          $db->executeStatement('INSERT INTO counted VALUES ()');
+          $this->send(new OrderPlaced(1));
+          return (int) $db->lastInsertId();
+        });`);
+      expect([id, await states()]).toEqual([7, [`sent ${sent}`]]);
+    });
+
     it.runIf(dialect === 'postgresql')('does not run in the test environment', async () => {
       await shop.run(`${unsent}(new OrderPlaced(1));`);
       await work({ ...noGrace, SHOP_ENV: 'test' });
@@ -144,6 +156,28 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
         [1, 1, 2],
         ['sent null', 'sent null'],
       ]);
+    });
+
+    it.runIf(dialect === 'mariadb')('reads no more rows than a batch needs, although statistics are stale', async () => {
+      await shop.outboxify('relay', '--force', 'no scan needed', '--with', 'ordering', '--write');
+      await shop.database.run(`
+        ANALYZE TABLE outbox PERSISTENT FOR ALL;
+        INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
+        SELECT UNHEX(MD5(seq)), 'order', seq, 'Any', '{}', '2020-01-01' + INTERVAL seq SECOND, '2020-01-01', 'pending'
+        FROM seq_1_to_5000`);
+      const reads = await shop.run(String.raw`
+        $db = $this->em->getConnection();
+        $sql = new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em);
+        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, $sql, new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
+        $options = Acme\Shop\Outbox\Runtime\Relay\RelayOptions::fromEnvironment(['OUTBOX_ORDER' => 'aggregate']);
+        $count = fn () => (int) $db->fetchNumeric("SHOW SESSION STATUS LIKE 'Rows_read'")[1];
+        $start = $count();
+        $rows = (new Acme\Shop\Outbox\Runtime\Relay\OrderedRows($this->em, $sql, $table))->claim(100, $options, [], []);
+        $claimed = $count();
+        $table->markSent(array_column(array_column($rows, 0), 'id'));
+        return ['rows' => count($rows), 'claim' => $claimed - $start, 'markSent' => $count() - $claimed];`);
+      const few: unknown = expect.toSatisfy((count: number) => count >= 100 && count < 1000);
+      expect(reads).toEqual({ rows: 100, claim: few, markSent: few });
     });
   });
 });

@@ -1,5 +1,6 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import path from 'node:path';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, freePort } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
@@ -242,7 +243,10 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await shop.console(['app:outbox:dispatch', '--time-limit=1'])).toContain('Stopped after 0 sent');
     });
 
-    it('works with status, check --db and the cut-over, and does not start without that', async () => {
+    it('works with status, check --db and the cut-over, and needs that in a project without recovery', async () => {
+      const settings = path.join(shop.root, 'src/Outbox/RecoverySettings.php');
+      renameSync(settings, `${settings}.away`);
+      onTestFinished(() => renameSync(`${settings}.away`, settings));
       await storeOrders(2);
       await shop.age('outbox', ['occurred_at'], 120);
       expect(await shop.outboxify('check', '--db', shop.database.url)).not.toMatch(/^\W*error/m);

@@ -303,8 +303,8 @@ class Outbox implements OutboxInterface
         $this->legacySends?->watch(
             $stamp,
             $destination->transports,
-            static fn(array $ids, bool $wasSent) => $notes?->write($ids, $wasSent),
-            static fn(array $ids): array => $notes?->renew($ids) ?? [],
+            fn(array $ids, bool $wasSent) => $this->runAside(static fn() => $notes?->write($ids, $wasSent)),
+            fn(array $ids): array => $this->runAside(static fn() => $notes?->renew($ids) ?? []),
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isTracing($envelope->getMessage())) {
@@ -313,6 +313,14 @@ class Outbox implements OutboxInterface
         }
 
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+    }
+
+    /** Hides the statements of a note from the trace, and from a quiet scope that is still open. */
+    private function runAside(\Closure $work): mixed
+    {
+        $held = $this->scopes->held;
+
+        return $this->scopes->tracer->untraced(null === $held ? $work : static fn() => $held->aside($work));
     }
 
     private static function firstNote(Destination $destination): ?string

@@ -73,6 +73,18 @@ final class HeldTransaction
         }
     }
 
+    /** Runs statements of the outbox that are no part of the application's work. */
+    public function aside(\Closure $work): mixed
+    {
+        $this->rememberInsertId();
+        $before = [$this->insertId, $this->totalWrites];
+        try {
+            return $this->run(false, $work);
+        } finally {
+            [$this->insertId, $this->totalWrites] = $before;
+        }
+    }
+
     /** Commits what is held. Throws if that, or an earlier commit, has failed. */
     public function commit(): void
     {

@@ -47,8 +47,14 @@ final class Runner
             'snapshots' => array_values($this->recorder->snapshots ?? []),
         ];
 
+        // Every row is then sent again, unless it was closed without a send: recovery would have lost that one.
+        $taken = array_filter($this->recorder->sent, static fn (array $message): bool => !$message['isRefused']);
         $this->recorder->start(null);
-        $this->relay?->relayBatch(RelayOptions::fromEnvironment([]), static fn (): bool => false);
+        $this->connection->executeStatement(
+            "UPDATE outbox SET status = CASE WHEN CAST(id AS text) = ANY (string_to_array(?, ',')) THEN 'pending' ELSE 'failed' END WHERE status = 'sent'",
+            [implode(',', array_column($taken, 'id'))],
+        );
+        $this->relay?->relayBatch(RelayOptions::fromEnvironment([], recovers: false), static fn (): bool => false);
 
         return $outcome + [
             'relayed' => $this->recorder->sent,
