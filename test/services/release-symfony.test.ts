@@ -1,7 +1,11 @@
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { defaultConfig } from '../../src/core/config.js';
+import { planSymfonyRecovery } from '../../src/generate/symfony/recovery.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { resolveServices } from '../../src/workspace/services.js';
 import { run } from '../release/command-line.js';
 import {
   copyProject,
@@ -132,6 +136,29 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
     await (await app.serve()).post('/rooms/5/closure', { reason: 'painting' });
     expect(await deliver(app)).toBe(5 + 2 * 2);
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+  });
+
+  it('gets recovery unless it has a relay, and then a worker sends an unconfirmed row', async () => {
+    const app = await openApp();
+    await app.outboxify('update', '--write');
+    const plan = async () => {
+      const workspace = openWorkspace(app.root, { exclude: [] });
+      const [hotel] = resolveServices(workspace, defaultConfig);
+      return hotel && (await planSymfonyRecovery({ workspace, config: defaultConfig }, hotel)).changes;
+    };
+    expect(await plan()).toEqual([]);
+    rmSync(path.join(app.root, 'src/Outbox/Relay/Relay.php'));
+    for (const { file, after } of (await plan()) ?? []) writeFileSync(path.join(app.root, file), after ?? '');
+    await app.deploy();
+    const before = await readEffects();
+    await query(
+      database.url,
+      `UPDATE outbox SET last_error = 'legacy publish: not confirmed', available_at = '2020-01-01'
+       WHERE status = 'pending' AND aggregate_id = '4'`,
+    );
+    await app.console('messenger:consume', 'async', '--limit=2', '--time-limit=60', '--sleep=0.05');
+    expect(await readEffects()).toEqual([...before, ...missed].sort());
+    expect([await countRows("last_error = 'recovered'"), await countRows("status = 'pending'")]).toEqual([2, 3]);
   });
 
   it('keeps its old rows pending at the cut-over, and the updated relay sends them after --unnoted deliver', async () => {

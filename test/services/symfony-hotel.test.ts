@@ -50,7 +50,10 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
   }
 
   /** By default it leaves the rows to the relays, whose copies the tests count. */
-  function startWorker(flags: readonly string[] = [], env: Record<string, string> = { OUTBOX_RECOVERY: 'off' }): Started {
+  function startWorker(
+    flags: readonly string[] = [],
+    env: Record<string, string> = { OUTBOX_RECOVERY: 'off' },
+  ): Started {
     return app.start([...flags, 'bin/console', 'messenger:consume', 'async', '--sleep=0.05'], env);
   }
 
@@ -143,8 +146,15 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expected.push(...(await useEveryHandler(app, await app.serve(), 150)));
     expected.push(`guest ${String(await registerAndCrash('after'))} welcome`);
     const recovering = startWorker([], { OUTBOX_IDLE_MAX_MS: '50' });
-    await eventually(() => effectsIn(database.url), ({ length }) => length >= expected.length - 1, 30_000);
-    await query(database.url, "UPDATE outbox SET available_at = available_at - interval '1 minute'");
+    await eventually(
+      () => effectsIn(database.url),
+      ({ length }) => length >= expected.length - 1,
+      30_000,
+    );
+    await query(
+      database.url,
+      "UPDATE outbox SET available_at = available_at - interval '1 minute' WHERE aggregate_type = 'guest'",
+    );
     await expectEffects(recovering);
     await recovering.stop('SIGTERM');
     expect(await withChannel((channel) => channel.checkQueue(exchange))).toMatchObject({ messageCount: 0 });

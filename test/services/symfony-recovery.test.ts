@@ -158,14 +158,16 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       ]);
     });
 
-    it.runIf(dialect === 'mariadb')('reads no more rows than a batch needs, although statistics are stale', async () => {
-      await shop.outboxify('relay', '--force', 'no scan needed', '--with', 'ordering', '--write');
-      await shop.database.run(`
+    it.runIf(dialect === 'mariadb')(
+      'reads no more rows than a batch needs, although statistics are stale',
+      async () => {
+        await shop.outboxify('relay', '--force', 'no scan needed', '--with', 'ordering', '--write');
+        await shop.database.run(`
         ANALYZE TABLE outbox PERSISTENT FOR ALL;
         INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
         SELECT UNHEX(MD5(seq)), 'order', seq, 'Any', '{}', '2020-01-01' + INTERVAL seq SECOND, '2020-01-01', 'pending'
         FROM seq_1_to_5000`);
-      const reads = await shop.run(String.raw`
+        const reads = await shop.run(String.raw`
         $db = $this->em->getConnection();
         $sql = new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em);
         $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, $sql, new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
@@ -176,8 +178,9 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
         $claimed = $count();
         $table->markSent(array_column(array_column($rows, 0), 'id'));
         return ['rows' => count($rows), 'claim' => $claimed - $start, 'markSent' => $count() - $claimed];`);
-      const few: unknown = expect.toSatisfy((count: number) => count >= 100 && count < 1000);
-      expect(reads).toEqual({ rows: 100, claim: few, markSent: few });
-    });
+        const few: unknown = expect.toSatisfy((count: number) => count >= 100 && count < 1000);
+        expect(reads).toEqual({ rows: 100, claim: few, markSent: few });
+      },
+    );
   });
 });

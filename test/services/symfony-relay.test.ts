@@ -270,8 +270,9 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       await shop.run(`
         $this->store(new OrderPlaced(6));
         $this->inbox->handleOnce(new OrderPlaced(1, '018f2b6a-0000-4000-8000-000000000003'), 'billing', fn () => 1);`);
-      await shop.relay();
       expect(await shop.console(['app:outbox:purge', '--batch-size=2'])).toMatch(/^Deleted 5 /);
+      await shop.relay();
+      expect(await shop.console(['app:outbox:purge'])).toMatch(/^Deleted 0 /);
       expect(await states()).toEqual(['pending 0', 'sent 0']);
       expect((await shop.start(['app:inbox:purge']).ended).output).toContain('--days is required');
       expect(await shop.console(['app:inbox:purge', '--days=14', '--batch-size=2'])).toMatch(/^Deleted 4 /);
