@@ -2,8 +2,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { defaultConfig } from '../../src/core/config.js';
 import { planSymfonyRecovery } from '../../src/generate/symfony/recovery.js';
+import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { run } from '../release/command-line.js';
@@ -154,7 +154,7 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
     await query(
       database.url,
       `UPDATE outbox SET last_error = 'legacy publish: not confirmed', available_at = '2020-01-01'
-       WHERE status = 'pending' AND aggregate_id = '4'`,
+       WHERE id IN (SELECT id FROM outbox ORDER BY id DESC LIMIT 2)`,
     );
     await app.console('messenger:consume', 'async', '--limit=2', '--time-limit=60', '--sleep=0.05');
     expect(await readEffects()).toEqual([...before, ...missed].sort());

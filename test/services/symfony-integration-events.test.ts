@@ -60,6 +60,8 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('i
     await write('inbox', 'PrepareGift.__invoke');
     expect(read('src/MessageHandler/PrepareGift.php')).toContain('(GuestRegisteredIntegrationEvent $event)');
     await write('relay');
+    // The relay is also to meet a row of the old format, which its send has closed.
+    await query(database.url, "UPDATE outbox SET status = 'pending'");
     await app.deploy();
     await register();
     await relay();
