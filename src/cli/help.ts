@@ -18,7 +18,8 @@ Prepare
 
 Change (a dry run that prints a patch, until you add --write, --commit, --branch or --pr)
   migration outbox|inbox        the table, in your own migration tool, and its code
-  rewrite <handler> --to <stage>  dual-publish first, outbox-only at the end
+  rewrite <handler> --to <stage>  dual-publish protects it; outbox-only is optional
+  recovery                      have an older outbox send its unsent events from the service
   inbox <subscriber>            make one subscriber ignore duplicates
   relay                         the relay, its whitelist and its deployment unit
   update                        newer templates into generated code, with your edits kept
@@ -120,13 +121,20 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
       'inbox --all --service payments --branch',
     ],
   },
+  recovery: {
+    usage: 'recovery [flags]',
+    about:
+      'Adds recovery to a service that an earlier release has set up: it then sends the events that it has stored but not sent.\nIt first counts the old rows that it would send, close and leave. A new outbox has recovery already.',
+    examples: ['recovery --db "$DATABASE_URL"', 'recovery --service orders --pr'],
+  },
   relay: {
     usage: 'relay [flags]',
     about:
-      "Writes the relay that publishes stored events. Run 'outboxify ops cut-over' before it starts.\nRun it again after you add routes; it keeps the files that you have edited.",
+      'Writes the relay that publishes stored events. It prints the steps that remain before it starts.\nRun it again after you add routes; it keeps the files that you have edited.',
     examples: [
       'relay --service orders',
       'relay --service orders --write',
+      'relay --inside --write',
       'relay --transport kafkajs --write',
       'relay --deploy kubernetes --with ordering,monitoring --write',
       'relay --cdc debezium --write',

@@ -180,8 +180,16 @@ export interface MigrationOptions extends WriteOptions {
   readonly service?: string;
 }
 
+export interface RecoveryOptions extends WriteOptions {
+  readonly service?: string;
+  /** The database whose old rows are counted. */
+  readonly db?: string;
+}
+
 export interface RelayOptions extends WriteOptions {
   readonly service?: string;
+  /** Recovery sends every row, in place of a process of its own. */
+  readonly inside?: boolean;
   /** Root module of the application, `<file>#<class>`, where it is not found by itself. */
   readonly module?: string;
   /** How the relay reaches its brokers, besides what the routes tell. */

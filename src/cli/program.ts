@@ -192,9 +192,24 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       'add no inbox, only a comment that says why duplicates are harmless; the gates accept it',
     )
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
+  common(database(program.command('recovery')), dataFormats)
+    .option('--write', 'write the files; without it, print the patch')
+    .action(run(commands.recovery));
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'in a monorepo, the service to generate this for')
+    .addOption(
+      new Option('--inside', "have the service's recovery send every row, and generate no process").conflicts([
+        'module',
+        'transport',
+        'leader',
+        'deploy',
+        'with',
+        'cdc',
+        'rows',
+        'switch',
+      ]),
+    )
     .option('--module <file#class>', 'root module of the Nest application, if it is not detected')
     .option('--transport <name...>', 'Node: add publishers that no route needs yet, such as kafkajs')
     .addOption(
@@ -396,6 +411,7 @@ const writingCommands = [
   'check',
   'ci',
   'migration',
+  'recovery',
   'relay',
   'update',
   'status',

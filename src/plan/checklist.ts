@@ -4,8 +4,8 @@ import type { Protection, Question, Reason } from '../core/outcome.js';
 import { CRASH_LEAVES, weakestOf } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
-import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
-import { cutOver, gatesFor, inboxes, relayStable, type Gate } from './gates.js';
+import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
+import { cutOver, gatesFor, inboxes, relayStable, relaySubscribers, type Gate } from './gates.js';
 import type { Block, Item, Line } from './document.js';
 import { audienceOf } from './event-map.js';
 import type { HandlerState } from './handlers.js';
@@ -13,6 +13,7 @@ import { code, text } from './markdown.js';
 import { storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
+import { isAtRest, lacksRecovery, SECOND_HALF } from './recovery.js';
 
 /** Whether the next rewrite of a handler is possible. */
 export interface RewriteVerdict {
@@ -67,8 +68,11 @@ const summary: Block = {
     '',
     '1. For each service: the outbox table.',
     '2. For each handler, from the top: dual-publish. The legacy publish stays; nothing changes for subscribers.',
+    '',
+    `A service with recovery sends the events that it has stored but not sent, so its handlers are now protected. ${SECOND_HALF}`,
+    '',
     '3. For each event: the inbox of every subscriber.',
-    '4. For each service: the cut-over, then the relay.',
+    '4. For each service: the relay, after the cut-over if one is listed.',
     '5. For each handler, from the top: outbox-only, once its gates are met.',
     '',
     `After a rewrite, ${command('prove -- <your test command>')} compares the handler with its legacy code. No step waits for that.`,
@@ -83,6 +87,7 @@ function serviceBlock(service: ServiceFacts, facts: ProjectFacts): Block {
       `### Service ${code(name)}`,
       '',
       ...(service.handlers.length > 0 ? tableItems('outbox', service) : []),
+      ...recoveryItems(service),
       ...(service.subscribers.length > 0 ? tableItems('inbox', service) : []),
       ...(service.handlers.length > 0 ? relayItems(service, facts) : []),
     ],
@@ -104,6 +109,14 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
   ];
 }
 
+/** A new outbox comes with recovery, so only one of an earlier release has this step. */
+function recoveryItems(service: ServiceFacts): readonly Item[] {
+  if (!lacksRecovery(service)) return [];
+  return [
+    { text: `recovery: ${command(`recovery --service ${shellWord(service.config.name)} --commit`)}`, done: false },
+  ];
+}
+
 function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[] {
   const { config, hasRelay } = service;
   const whole = { service: config.name, subscribers: storedSubscribers(service) };
@@ -116,14 +129,18 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
       { text: `connector runs in production, with its alerts ${byHand}`, done: null },
       { text: `connector delivers: ${record}`, done: isStable },
     ];
-  return [
+  const everyInbox = inboxes({ subscribers: relaySubscribers(service, facts) }, facts);
+  const ofCutOver = [
     {
       text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`,
       done: cutOverOf(facts, config.name) !== null,
     },
-    ...gateLine(cutOverOf(facts, config.name) === null ? [stored, inboxes(whole, facts)] : []),
+    ...gateLine(cutOverOf(facts, config.name) === null ? [stored, everyInbox] : []),
+  ];
+  return [
+    ...(needsCutOver(service) || cutOverOf(facts, name) !== null ? ofCutOver : []),
     { text: `relay: ${command(`relay --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`, done: hasRelay },
-    ...gateLine(hasRelay ? [] : [stored, inboxes(whole, facts), cutOver(config.name, facts)]),
+    ...gateLine(hasRelay ? [] : [stored, everyInbox, cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
     { text: `relay stable: ${record}`, done: isStable },
   ];
@@ -180,6 +197,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
         isLater: first !== null,
         flags: gateFlags(facts),
       }),
+      ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
       ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.`]),
       ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
     ],

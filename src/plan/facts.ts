@@ -7,6 +7,9 @@ import { createsCollection } from '../generate/migrations/mongodb.js';
 import type { MigrationSource } from '../generate/migrations/tool.js';
 import type { TableRole } from '../sql/tables.js';
 import { extensionOf, outboxLanguage } from '../generate/code/language.js';
+import { readRecovery } from '../generate/code/recovery.js';
+import type { RouteEntry } from '../generate/code/routes.js';
+import { readServiceRecovery, type ServiceRecovery } from '../generate/relay/service-recovery.js';
 import { hasSymfonyCode } from '../generate/symfony/application.js';
 import { hasSymfonyRelay } from '../generate/symfony/recovery.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
@@ -19,6 +22,7 @@ import { handlersOf, type HandlerState } from './handlers.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import type { ProofState } from './proofs.js';
+import { readServiceRoutes } from './route-subscribers.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 import { hasTableCode } from '../generate/code/table-code.js';
@@ -40,7 +44,10 @@ export interface ServiceFacts {
   readonly extension?: '.ts' | '.js';
   /** What `migration` needs besides `--service`, such as ` --tool sql`. */
   readonly migrationFlags?: string;
+  /** Whether something sends every stored row: a process, or the service itself. */
   readonly hasRelay: boolean;
+  readonly recovery: ServiceRecovery | null;
+  readonly routes: readonly RouteEntry[];
   /** The types that its Debezium connector delivers; missing: it has none. */
   readonly connectorTypes?: readonly string[] | undefined;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
@@ -106,9 +113,9 @@ export function factsOf({
       inbox: tableFacts(workspace, config, { service, role: 'inbox' }),
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
-      hasRelay:
-        hasSymfonyRelay(workspace, service) ||
-        workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
+      hasRelay: hasRelay(workspace, service),
+      recovery: readServiceRecovery(workspace, service),
+      routes: readServiceRoutes(workspace, service),
       connectorTypes: findConnectorTypes(workspace, service),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
@@ -130,6 +137,14 @@ export function factsOf({
       ]),
     ),
   };
+}
+
+export function hasRelay(workspace: Workspace, service: ServiceConfig): boolean {
+  return (
+    hasSymfonyRelay(workspace, service) ||
+    readRecovery(workspace, service)?.relay === 'inside' ||
+    workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay')))
+  );
 }
 
 /** The name that a subscriber's own code gives to its inbox, by whoever wrote it. Null: it gives none, or not as a text. */
@@ -179,6 +194,11 @@ export function typesForRelay(facts: ProjectFacts, service: string): readonly st
     new Set(handlers.filter(({ stage }) => (stage === 'outbox-only') === isStored).flatMap(({ events }) => events));
   const published = eventsOf(false);
   return [...eventsOf(true)].filter((type) => !published.has(type));
+}
+
+/** A service that had recovery from the start has no backlog of rows that were sent. */
+export function needsCutOver(service: ServiceFacts | null): boolean {
+  return service?.recovery?.needsCutOver ?? true;
 }
 
 /** The cut-over of a service: the newest record of it. */

@@ -10,16 +10,20 @@ import {
   cutOverOf,
   hasFigures,
   hasOnlyConnector,
+  needsCutOver,
   outboxFigures,
   serviceFacts,
   type ProjectFacts,
+  type ServiceFacts,
 } from './facts.js';
-import type { HandlerState } from './handlers.js';
+import { subscribersOfStored, type HandlerState } from './handlers.js';
 import { toMissingIdReason } from './missing-ids.js';
 import { distinctRoutes } from './missing-routes.js';
 import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
+import { isSubscribed } from './route-subscribers.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
+import type { RouteEntry } from '../generate/code/routes.js';
 import { missingTableCode } from '../generate/code/table-code.js';
 import { classFile, placedName } from '../generate/symfony/layout.js';
 
@@ -52,13 +56,35 @@ export const largestLagSeconds = 60;
 /** What must hold before a handler goes to a stage. */
 export function gatesFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState, facts: ProjectFacts): readonly Gate[] {
   if (stage === 'dual-publish') return [outboxTable(handler.service, facts)];
+  const service = serviceFacts(facts, handler.service);
+  const own = (service?.routes ?? []).filter(({ type }) => handler.storedTypes.includes(type));
   return [
-    inboxes(handler, facts),
-    cutOver(handler.service, facts),
+    inboxes({ ...handler, subscribers: withSubscribersOf(own, handler.subscribers, facts) }, facts),
+    ...(needsCutOver(service) ? [cutOver(handler.service, facts)] : []),
     relayStable(handler, facts),
     ...routes(handler, facts),
     ...confirmedDelivery(handler, facts),
   ];
+}
+
+/** Returns everyone who may get a copy from the relay of a service. */
+export function relaySubscribers(
+  { config, handlers, routes: all }: ServiceFacts,
+  facts: ProjectFacts,
+): readonly Subscriber[] {
+  return withSubscribersOf(all, subscribersOfStored(handlers, config.name), facts);
+}
+
+/** A route can allow more destinations than the scan sees in its handler. */
+function withSubscribersOf(
+  allowed: readonly RouteEntry[],
+  known: readonly Subscriber[],
+  { subscribers, externalSubscribers }: ProjectFacts,
+): readonly Subscriber[] {
+  const reached = [...subscribers, ...externalSubscribers].filter((subscriber) =>
+    allowed.some((route) => isSubscribed(subscriber, route)),
+  );
+  return [...new Set([...known, ...reached])];
 }
 
 function routes({ service, findings }: HandlerState, facts: ProjectFacts): readonly Gate[] {
@@ -192,7 +218,7 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
   const isByConnector =
     hasOnlyConnector(known) || (known?.connectorTypes !== undefined && connectorProblem(facts, service) === null);
   const reasons =
-    isByConnector || cutOverOf(facts, service) !== null
+    isByConnector || !needsCutOver(known) || cutOverOf(facts, service) !== null
       ? []
       : [
           gateReason(
@@ -237,13 +263,14 @@ function connectorReasons(service: string, events: readonly string[], facts: Pro
 
 function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
-  if (known !== null && !known.hasRelay)
-    return [
-      gateReason(
-        'no-relay',
-        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
-      ),
-    ];
+  if (known !== null && !known.hasRelay) {
+    const command = `'${invocation} relay --service ${shellWord(service)} --write'`;
+    const message =
+      known.recovery === null
+        ? `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run ${command}.`
+        : `'${service}' has no relay, and recovery sends only unconfirmed rows: run ${command}, with '--inside' for one in the service itself.`;
+    return [gateReason('no-relay', message)];
+  }
   const figures = outboxFigures(facts, service);
   if (figures === undefined) return [unknownFigures(service, `the relay of '${service}'`)];
   if (figures === null) return [gateReason('outbox-not-migrated', `The database of '${service}' has no outbox table.`)];

@@ -12,6 +12,7 @@ import {
   type Subscriber,
 } from '../core/finding.js';
 import type { Protection } from '../core/outcome.js';
+import { isWithin } from '../core/place.js';
 import { weakestOf } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
@@ -33,6 +34,8 @@ export interface HandlerState {
   /** Names of its events, in the order of the code. */
   readonly events: readonly string[];
   readonly subscribers: readonly Subscriber[];
+  /** The types under which it stores events. They select its routes. */
+  readonly storedTypes: readonly string[];
   /** Whether it waits for every publish. */
   readonly awaited: boolean;
   readonly findings: readonly Finding[];
@@ -57,6 +60,12 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
   const all = [...groups.values()];
   const named = all.map(({ handler }) => handler);
   return all.map((group) => toState(group, { result, services, named })).sort(byPain);
+}
+
+/** Returns the subscribers that the scan links to the events that a service stores by now. */
+export function subscribersOfStored(handlers: readonly HandlerState[], service: string): readonly Subscriber[] {
+  const storing = handlers.filter((handler) => handler.service === service && handler.stage !== 'legacy');
+  return [...new Set(storing.flatMap(({ subscribers }) => subscribers))];
 }
 
 /** Name of the event that a finding is about, as its subscribers and the outbox know it. Failing that, where it goes. */
@@ -104,6 +113,9 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     entry,
     events,
     findings,
+    storedTypes: (result.stored ?? [])
+      .filter(({ callers }) => callers.some((caller) => isWithin(caller, handler.span)))
+      .flatMap(({ type }) => type ?? []),
     service: serviceOf(services, file)?.name ?? '',
     stage: stageOf(findings),
     partialCommits: [...new Set([...findings, ...stores].flatMap(({ partialCommits = [] }) => partialCommits))],

@@ -4,6 +4,7 @@ import { invocation, shellWord } from '../core/invocation.js';
 import { isInWhitelist, readRouteFiles } from '../generate/code/captured-routes.js';
 import { codeFile, findCodeFile } from '../generate/code/language.js';
 import { readRoutedTypes, readRoutes } from '../generate/code/routes.js';
+import { readServiceRecovery } from '../generate/relay/service-recovery.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { findMissingSymfonyRoutes } from './symfony-routes.js';
@@ -28,7 +29,8 @@ export function findMissingRoutes(
   if (service.orm === 'doctrine') return findMissingSymfonyRoutes(workspace, service, own);
   const file = codeFile(workspace, service, 'routes');
   const routeFiles = readRouteFiles(workspace, service);
-  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
+  const recovery = readServiceRecovery(workspace, service);
+  const hasRelay = recovery?.relay !== 'inside' && findCodeFile(workspace, service, 'relay/relay') !== null;
   const text = workspace.read(file);
   const routed = text === null ? [] : readRoutedTypes(text);
   const unresolved = (readRoutes(text ?? '') ?? []).filter(({ transport }) => transport === 'unresolved');
@@ -37,6 +39,10 @@ export function findMissingRoutes(
     if (event.type === null) {
       const message = `The type of the event stored at ${place} is computed, so it may have no route in '${file}'. Store each type with a literal name.`;
       return routed === null ? [] : [{ ...event, isCertain: false, message }];
+    }
+    if (recovery?.relay === 'inside' && recovery.unrecoveredTypes.includes(event.type)) {
+      const message = `'${event.type}' is stored at ${place}, and the relay inside the service cannot send it. Run '${invocation} relay --service ${shellWord(service.name)} --write' for a relay process.`;
+      return [{ ...event, isCertain: true, message }];
     }
     const captured = routeFiles.find(({ type }) => type === event.type);
     if (captured !== undefined) {

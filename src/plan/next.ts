@@ -1,9 +1,10 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation } from '../core/invocation.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
-import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
-import { cutOver, gateFor, inboxes, outboxTable, relayStable } from './gates.js';
-import type { HandlerState } from './handlers.js';
+import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
+import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers } from './gates.js';
+import { subscribersOfStored, type HandlerState } from './handlers.js';
+import { isSecondHalfOptional, lacksRecovery, SECOND_HALF } from './recovery.js';
 import { withSubscriberArgs } from './subscriber-args.js';
 
 export type StepId =
@@ -12,6 +13,7 @@ export type StepId =
   | 'baseline'
   | 'outbox-table'
   | 'dual-publish'
+  | 'recovery'
   | 'inbox-table'
   | 'inbox'
   | 'cut-over'
@@ -28,6 +30,8 @@ export interface Target {
   readonly database: string | null;
   /** The command, without the name of the program. */
   readonly args: readonly string[];
+  /** Set for the second half, if recovery protects every rewritten handler without it. */
+  readonly isOptional?: true;
 }
 
 /** Something that can be done now. */
@@ -53,6 +57,10 @@ export interface Progress {
 
 /** Said where no command is next. */
 export const noStep = `No automatic step is left: the rest needs a change by hand or waits for a gate. For both, see: ${invocation} plan`;
+
+export const PROTECTED = `Recovery protects every rewritten handler, and nothing more is needed. ${SECOND_HALF}`;
+
+const secondHalf: readonly StepId[] = ['inbox-table', 'inbox', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
 export function nextSteps(progress: Progress): readonly Step[] {
@@ -92,6 +100,11 @@ export function* eachStep(progress: Progress): Generator<Step, undefined> {
     () => step('dual-publish', rewritable(progress, 'legacy', 'dual-publish')),
     () =>
       step(
+        'recovery',
+        services.filter(lacksRecovery).map((service) => forService(service, ['recovery'], ['--write'])),
+      ),
+    () =>
+      step(
         'inbox-table',
         services
           .filter(
@@ -116,7 +129,7 @@ export function* eachStep(progress: Progress): Generator<Step, undefined> {
           .filter(
             (service) =>
               isReadyForRelay(service, facts) &&
-              cutOverOf(facts, service.config.name) !== null &&
+              (!needsCutOver(service) || cutOverOf(facts, service.config.name) !== null) &&
               !service.hasRelay &&
               !hasOnlyConnector(service),
           )
@@ -133,8 +146,15 @@ export function* eachStep(progress: Progress): Generator<Step, undefined> {
   ];
   for (const find of finders) {
     const found = find();
-    if (found !== null) yield withSubscriberArgs(found, facts);
+    if (found === null) continue;
+    const isOptional = secondHalf.includes(found.id) && isSecondHalfOptional(facts);
+    yield withSubscriberArgs(isOptional ? asOptional(found) : found, facts);
   }
+}
+
+function asOptional({ targets: [first, ...rest], ...other }: Step): Step {
+  const mark = (target: Target): Target => ({ ...target, isOptional: true });
+  return { ...other, targets: [mark(first), ...rest.map(mark)] };
 }
 
 /** Services in the order of their most painful handler. */
@@ -157,6 +177,10 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   'dual-publish': {
     title: 'Rewrite to dual-publish',
     why: 'The write and the event are stored in one transaction. The handler still publishes directly.',
+  },
+  recovery: {
+    title: 'Add recovery',
+    why: 'The service then sends the events that it has stored but not sent, old ones too. That needs no inbox and no relay.',
   },
   'inbox-table': {
     title: 'Add the inbox table',
@@ -249,14 +273,14 @@ export function subscriberTarget(subscriber: Subscriber, { subscribers }: Projec
 }
 
 /** What the relay of a service would deliver: the subscribers of the events that are stored by now. */
-export function storedSubscribers({ handlers }: ServiceFacts): readonly Subscriber[] {
-  return [...new Set(handlers.filter(({ stage }) => stage !== 'legacy').flatMap(({ subscribers }) => subscribers))];
+export function storedSubscribers({ config, handlers }: ServiceFacts): readonly Subscriber[] {
+  return subscribersOfStored(handlers, config.name);
 }
 
 function isReadyForRelay(service: ServiceFacts, facts: ProjectFacts): boolean {
   return (
     service.handlers.some(({ stage }) => stage !== 'legacy') &&
-    inboxes({ subscribers: storedSubscribers(service) }, facts).reasons.length === 0
+    inboxes({ subscribers: relaySubscribers(service, facts) }, facts).reasons.length === 0
   );
 }
 

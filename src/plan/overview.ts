@@ -66,7 +66,9 @@ function toRow(name: string, handlers: readonly HandlerState[] | null, subscribe
 /** One command for each step that can be taken now, then the steps' other targets. */
 function nextCommands(progress: Progress): readonly NextCommand[] {
   const steps = nextSteps(progress).map(({ id, title, targets }) => {
-    const commands = targets.map(({ args }) => toCommand(title, args));
+    const commands = targets.map(({ args }) =>
+      toCommand(targets[0].isOptional === true ? `${title} (optional)` : title, args),
+    );
     return {
       first: [...commands.slice(0, 1), ...(id === 'outbox-table' ? firstRewrite(progress, targets[0].name) : [])],
       rest: commands.slice(1),

@@ -1,7 +1,7 @@
 import type { Subscriber } from '../core/finding.js';
 
 /** Buses whose subscribers name a queue. Which messages a queue gets is said by its bindings, which the code may not show. */
-const queueBuses: readonly string[] = ['amqplib', 'amqp-connection-manager'];
+export const queueBuses: readonly string[] = ['amqplib', 'amqp-connection-manager'];
 
 export interface EventNames {
   /** Pattern, routing key, queue or message type; null: the code does not tell. */

@@ -1,6 +1,7 @@
 import { invocation } from '../core/invocation.js';
 import { gateFor } from '../plan/gates.js';
-import type { StepId } from '../plan/next.js';
+import { PROTECTED, type StepId } from '../plan/next.js';
+import { isAtRest, isSecondHalfOptional, SECOND_HALF } from '../plan/recovery.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
 import { commandLine } from './question.js';
@@ -12,11 +13,22 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
     about: 'configuration, tables, baseline and CI job, once',
     steps: ['init', 'baseline', 'outbox-table', 'inbox-table'],
   },
-  { title: 'Dual-publish', about: 'each handler also stores its event in the outbox', steps: ['dual-publish'] },
+  {
+    title: 'Dual-publish',
+    about: 'each handler stores its event, and the service resends a lost one',
+    steps: ['dual-publish', 'recovery'],
+  },
   { title: 'Inboxes', about: 'each subscriber drops duplicates', steps: ['inbox'] },
-  { title: 'Relay', about: 'a process publishes what the outbox holds', steps: ['cut-over', 'relay', 'relay-stable'] },
+  {
+    title: 'Relay',
+    about: 'every stored event is published from the outbox',
+    steps: ['cut-over', 'relay', 'relay-stable'],
+  },
   { title: 'Outbox-only', about: 'each handler stops publishing directly', steps: ['outbox-only'] },
 ];
+
+/** The phases after which a handler is protected. */
+const FIRST_HALF = 2;
 
 export function showOpening({ print, style }: Session, { summary }: ProjectView): void {
   const phases = PHASES.map(({ title, about }, index) => `  ${index + 1}. ${title.padEnd(14)}${style.dim(about)}`);
@@ -26,7 +38,9 @@ export function showOpening({ print, style }: Session, { summary }: ProjectView)
       summary,
       '',
       'The steps:',
-      ...phases,
+      ...phases.slice(0, FIRST_HALF),
+      SECOND_HALF,
+      ...phases.slice(FIRST_HALF),
       '',
       'Nothing changes until you confirm it. You can stop at any time and resume later.',
     ].join('\n'),
@@ -45,7 +59,9 @@ export function showPosition(
   );
   const waiting = inFlight.length === 0 ? '' : `; ${count(inFlight.length, 'branch', 'branches')} to merge`;
   const title =
-    index < 0 ? 'No automatic step is left' : `Step ${index + 1} of ${PHASES.length}: ${PHASES[index]?.title ?? ''}`;
+    index < 0
+      ? 'No automatic step is left'
+      : `Step ${index + 1} of ${PHASES.length}: ${PHASES[index]?.title ?? ''}${index >= FIRST_HALF && isSecondHalfOptional(facts) ? ' (optional)' : ''}`;
   print(`\n${style.bold(title)}  ${style.dim(`Handlers: ${stages.join(', ')}${waiting}`)}`);
 }
 
@@ -64,7 +80,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
   const { steps, refused, inFlight, facts } = view;
   const step = steps.find(({ id }) => id !== 'plan');
   const waitingFor = facts.handlers
-    .filter(({ stage }) => stage === 'dual-publish')
+    .filter((handler) => handler.stage === 'dual-publish' && !isAtRest(handler, facts))
     .flatMap((handler) =>
       gateFor('outbox-only', handler, facts)
         .slice(0, 1)
@@ -78,6 +94,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
       ? ['Run the new migrations in production before you deploy a rewritten handler or subscriber.']
       : []),
     ...(inFlight.length === 0 ? [] : [`Review and merge ${listSome(inFlight)}.`]),
+    ...(isSecondHalfOptional(facts) ? [PROTECTED] : []),
     ...(step === undefined
       ? [...new Set(waitingFor)].slice(0, MOST_LISTED)
       : [`${step.title}: ${commandLine({ args: [...step.targets[0].args, ...flags] })}`]),

@@ -150,7 +150,7 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
   ];
 }
 
-/** Runs a step that is no rewrite: the cut-over, the relay, or a look at its figures. */
+/** Runs a step that is no rewrite: recovery, the cut-over, the relay, or a look at its figures. */
 async function runStep(
   session: Session,
   view: ProjectView,
@@ -179,7 +179,7 @@ async function runStep(
   }
   const saving = await chooseSaving(session, {
     message: `${step.title}?`,
-    offered: step.id === 'relay' ? ['pr', 'branch', 'commit', 'write'] : ['commit', 'write'],
+    offered: step.id === 'relay' || step.id === 'recovery' ? ['pr', 'branch', 'commit', 'write'] : ['commit', 'write'],
   });
   if (saving === null) return;
   const run = { title: `${step.title} (${target.name})`, args: target.args, saving, url };

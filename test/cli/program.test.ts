@@ -24,6 +24,7 @@ async function parse(...args: readonly string[]): Promise<Call> {
     'rewrite',
     'prove',
     'inbox',
+    'recovery',
     'relay',
     'update',
     'status',
@@ -161,7 +162,7 @@ describe('a command line and the options it becomes', () => {
       'rewrite',
       { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'], accept: ['d'] },
     ],
-    ...['init', 'plan', 'ci', 'relay', 'update', 'status', 'check'].map(
+    ...['init', 'plan', 'ci', 'recovery', 'relay', 'update', 'status', 'check'].map(
       (name) => [`${name} ${gitFlags}`, name, { ...usual, ...gitOptions }] as const,
     ),
     [`migration inbox ${gitFlags}`, 'migration', { ...usual, ...gitOptions, table: 'inbox' }],
@@ -195,6 +196,8 @@ describe('a command line and the options it becomes', () => {
     ['relay --service orders --write', 'relay', { ...usual, service: 'orders', write: true }],
     ['relay --transport kafkajs sqs', 'relay', { ...usual, transport: ['kafkajs', 'sqs'] }],
     ['relay --deploy systemd --with a,b c', 'relay', { ...usual, deploy: 'systemd', with: ['a', 'b', 'c'] }],
+    ['relay --inside', 'relay', { ...usual, inside: true }],
+    ['recovery --service a --db x --write', 'recovery', { ...usual, service: 'a', db: 'x', write: true }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
     [
       'relay --module src/app.module.ts#AppModule --force tested',

@@ -18,6 +18,7 @@ const healthy: Figures = {
     failed: none,
     oldestPendingSeconds: null,
     cutOver: none,
+    recovered: none,
     lastSentAt: '2026-03-07T23:59:00Z',
     types: [],
   },

@@ -74,9 +74,11 @@ export const migrated: Readonly<Record<string, string>> = {
 
 /** Facts of a project with one service. */
 export function facts(
-  input: { readonly files?: Readonly<Record<string, string>>; readonly result?: Partial<ScanResult> } & Partial<
-    Pick<FactsInput, 'evidence' | 'figures'>
-  >,
+  input: {
+    readonly files?: Readonly<Record<string, string>>;
+    readonly result?: Partial<ScanResult>;
+    readonly service?: ServiceConfig;
+  } & Partial<Pick<FactsInput, 'evidence' | 'figures'>>,
 ): ProjectFacts {
   return factsOf({
     workspace: memoryWorkspace(input.files ?? {}),
@@ -86,7 +88,7 @@ export function facts(
       publishers: [],
       writers: [],
       tables: { outbox: 'outbox', inbox: 'inbox', schema: null },
-      services: [service],
+      services: [input.service ?? service],
     },
     result: { ...emptyResult, ...input.result },
     evidence: input.evidence ?? [],

@@ -81,10 +81,8 @@ test.skipIf(!orders.available)(
     move('node_modules', '.packages');
     const lines = readmeSequence();
     for (const line of lines) {
-      if (line.includes('ops cut-over')) await deployed(() => demo.migrate(app, urlOf));
-      const output = await shell(line);
-      const instant = /^OUTBOX_CUT_OVER_AT=(\S+)$/m.exec(output)?.[1];
-      if (instant !== undefined) context.cutOverAt['orders'] ??= instant;
+      if (line.startsWith('outboxify relay')) await deployed(() => demo.migrate(app, urlOf));
+      await shell(line);
       if (line.startsWith('outboxify relay')) await deployed(deliverOneOrder);
       expect(git('status', '--porcelain', '--branch'), line).toMatch(/^## main\S*(?: \[ahead \d+\])?$/);
       if (line.includes('--pr')) await mergeInTwoOrders();

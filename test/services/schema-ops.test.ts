@@ -95,6 +95,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
         sent: none,
         failed: none,
         cutOver: none,
+        recovered: none,
         missed: none,
         oldestPendingSeconds: null,
         lastSentAt: null,

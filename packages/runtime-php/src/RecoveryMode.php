@@ -21,6 +21,14 @@ final class RecoveryMode
         return self::isPresent() && 'relay' !== RecoverySettings::MODE;
     }
 
+    /** Whether a relay would find rows from before recovery, which subscribers may have got before they had an inbox. */
+    public static function needsCutOver(): bool
+    {
+        $flag = RecoverySettings::class . '::NEEDS_CUT_OVER';
+
+        return !self::isPresent() || (!self::recovers() && \defined($flag) && true === \constant($flag));
+    }
+
     public static function keepSentDays(): int
     {
         return RecoverySettings::KEEP_SENT_DAYS;

@@ -3,10 +3,12 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { nearestNames } from '../../core/nearest.js';
 import type { ScanResult } from '../../core/report.js';
 import { handlerSubject, subscriberSubject } from '../../core/subject.js';
+import { describeDelivery } from '../../plan/recovery.js';
 import { toJsonFinding, toJsonSafe, toJsonSubscriber } from '../../report/json.js';
 import { version } from '../../workspace/package.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, isProject, openContext, type CommandContext } from '../context.js';
+import { projectFacts } from '../facts.js';
 import type { ExplainOptions } from '../options.js';
 import { createPreview, type PreviewOf } from './preview.js';
 import { findQuestionKind, findRule, otherMeanings, ruleIds, type ExplainedRule } from './rules.js';
@@ -83,6 +85,7 @@ function printSubject(
         style,
         proof: findProof({ context, analysis }, finding.handler),
         rewrite: preview(finding),
+        delivery: finding.stage === 'dual-publish' ? describeDelivery(finding, projectFacts(context, analysis)) : [],
         subject: handlerSubject(finding.handler, finding.id, handlers),
       }),
     ),

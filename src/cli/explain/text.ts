@@ -24,10 +24,15 @@ export interface FindingTextOptions {
   /** How its handler is named on the command line. */
   readonly subject: string;
   readonly proof?: ProofState | undefined;
+  /** Who sends its stored event if the legacy publish fails. */
+  readonly delivery?: readonly string[];
 }
 
 /** Everything about one finding: the path that proves it, why it hurts, what the rewrite would do or why it can't. */
-export function findingText(finding: Finding, { style, rewrite, subject, proof }: FindingTextOptions): string {
+export function findingText(
+  finding: Finding,
+  { style, rewrite, subject, proof, delivery = [] }: FindingTextOptions,
+): string {
   const { kind, handler, publish, id, confidence, stage } = finding;
   const rule = findingRules[kind];
   const head = [
@@ -40,7 +45,7 @@ export function findingText(finding: Finding, { style, rewrite, subject, proof }
     head.join('\n'),
     section('The path', witnessLines(finding, style), style),
     ...(stage === 'legacy' ? [section('Why it hurts', [rule.problem, rule.pain], style)] : []),
-    section('Stage', [`${stage}: ${stageTexts[stage]}`], style),
+    section('Stage', [`${stage}: ${stageTexts[stage]}`, ...delivery], style),
     ...(proof === undefined
       ? []
       : [section('Proof', [proofSentence(proof, printable), ...observedLines(proof).map(printable)], style)]),

@@ -92,6 +92,14 @@ export function setUpSubject(service: string | null): string {
   return `outbox: set up ${service ?? 'outboxify'}`;
 }
 
+export function recoverySummary(service: string, notes: readonly string[]): Description {
+  return summary(`outbox: add recovery to ${service}`, `recovery-${service}`, (quote) => [
+    `Once deployed, ${quote(service)} sends the events that it has stored but not sent. That needs no inbox, relay or new variable.`,
+    ...notes.map((note) => quoteProse(note, quote)),
+    `${quote('OUTBOX_RECOVERY=off')} turns it off.`,
+  ]);
+}
+
 export function relaySummary(service: string, kind: 'relay' | 'connector', force: string | undefined): Description {
   return summary(`outbox: add the ${kind} of ${service}`, `${kind}-${service}`, (quote) => [
     `Once deployed, the ${kind} publishes the events that ${quote(service)} stores in its outbox, at least once each.`,

@@ -5,7 +5,7 @@ import { hasTableCode } from '../../generate/code/table-code.js';
 import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
 import { isExported } from '../../workspace/entry.js';
 
-const NOTICE =
+export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
 
 /** The first outbox of a service with a joined pool comes with recovery. */
@@ -13,6 +13,9 @@ export function withRecovery(
   { workspace, config, service: given, role }: MigrationRequest,
   plan: MigrationPlan,
 ): MigrationPlan {
+  const followUps = [...plan.followUps, { code: 'recovery', message: NOTICE }];
+  if (plan.changes.some(({ file, before }) => before === null && file.endsWith('/RecoverySettings.php')))
+    return { ...plan, followUps };
   const service = { ...given, database: plan.database };
   const isJoined = joinExports(plan.code).length > 0 || isExported(workspace, service, 'joinPool');
   const isWanted =
@@ -31,6 +34,6 @@ export function withRecovery(
     ...plan,
     changes: [...plan.changes, ...added],
     code: [...plan.code, ...code],
-    followUps: [...plan.followUps, { code: 'recovery', message: NOTICE }],
+    followUps,
   };
 }

@@ -1,7 +1,6 @@
 import type { Reason } from '../../core/outcome.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
-import { inboxes } from '../../plan/gates.js';
-import { storedSubscribers } from '../../plan/next.js';
+import { inboxes, relaySubscribers } from '../../plan/gates.js';
 import { printable } from '../../report/text.js';
 import type { OpsRun } from './index.js';
 
@@ -11,7 +10,7 @@ import type { OpsRun } from './index.js';
  */
 export function passesCutOverGate({ context: { out }, options, service }: OpsRun, facts: ProjectFacts): boolean {
   const known = serviceFacts(facts, service);
-  const subscribers = known === null ? [] : storedSubscribers(known);
+  const subscribers = known === null ? [] : relaySubscribers(known, facts);
   const reasonsOf = (isExternal: boolean): readonly Reason[] =>
     inboxes({ subscribers: subscribers.filter(({ scanFile }) => (scanFile !== undefined) === isExternal) }, facts)
       .reasons;

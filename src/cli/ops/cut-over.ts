@@ -2,6 +2,7 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { CutOverResult } from '../../check/schema/operations/cut-over.js';
 import type { OutboxOperations } from '../../check/schema/operations/operations.js';
+import { serviceFacts } from '../../plan/facts.js';
 import { printable } from '../../report/text.js';
 import { displayName } from '../../sql/identifiers.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
@@ -45,7 +46,12 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   // Marked rows cannot be taken back, so git is checked first.
   await assertCanSave(context.cwd, options, [evidenceFile]);
   const { instant } = plan;
-  const order = { instant, unnoted: options.unnoted ?? null, clears: process.env['OUTBOX_CLEAR_SENT'] === 'on' };
+  const order = {
+    instant,
+    unnoted: options.unnoted ?? null,
+    clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
+    keepsNotes: serviceFacts(facts, run.service)?.recovery != null,
+  };
   const result = await outbox.cutOver(order, batchOptions(run, 'rows changed'));
   out.progress(null);
   // Another service that shares the table may have marked the rows already.

@@ -22,6 +22,7 @@ export async function runLag({ context, options, database }: OpsRun): Promise<Ex
     out.print(
       `sent     ${countText(outbox.sent)}${outbox.cutOver.count === 0 ? '' : `, of these ${countText(outbox.cutOver)} by the cut-over`}`,
     );
+    if (outbox.recovered.count > 0) out.print(`         ${countText(outbox.recovered)} of these by recovery`);
     for (const { type, pending, failed, oldestPendingSeconds } of outbox.types) {
       const age = oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(oldestPendingSeconds)}`;
       out.print(`  ${printable(type)}  ${pending} pending${age}${failed === 0 ? '' : `, ${failed} failed`}`);

@@ -2,17 +2,18 @@ import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
 import { describeSubscriber, inboxRemedy } from '../../plan/gates.js';
 import { toMissingIdReason, type MissingId } from '../../plan/missing-ids.js';
-import { isSubscription } from '../../plan/subscriptions.js';
+import { isSubscribed } from '../../plan/route-subscribers.js';
 import type { RouteEntry } from '../../generate/code/routes.js';
 
 /**
  * What stands against a relay: it delivers each event a second time next to the legacy publish, so every subscriber of
- * the recorded events needs its inbox first.
+ * the recorded events needs its inbox first. `ofHandlers` are those that the scan links to the handlers that store events.
  */
 export function relayGate(
   routes: readonly RouteEntry[],
   subscribers: readonly Subscriber[],
   missingIds: readonly MissingId[] = [],
+  ofHandlers: readonly Subscriber[] = [],
 ): readonly Reason[] {
   if (routes.length === 0) {
     return [
@@ -32,11 +33,14 @@ export function relayGate(
       };
     });
   const unguarded = subscribers.flatMap((subscriber) => {
-    const matching = bearsCopies(subscriber) ? [] : routes.filter((route) => isSubscribed(subscriber, route));
-    return matching.length === 0 ? [] : [withoutInbox(subscriber, subscribers, matching)];
+    if (bearsCopies(subscriber)) return [];
+    const matching = routes.filter((route) => isSubscribed(subscriber, route));
+    if (matching.length > 0) return [withoutInbox(subscriber, subscribers, matching)];
+    return ofHandlers.includes(subscriber) ? [withoutInbox(subscriber, subscribers, 'the whitelist')] : [];
   });
   const idless = missingIds.filter(
-    ({ isStored, subscriber }) => isStored && routes.some((route) => isSubscribed(subscriber, route)),
+    ({ isStored, subscriber }) =>
+      isStored && (ofHandlers.includes(subscriber) || routes.some((route) => isSubscribed(subscriber, route))),
   );
   return [...unresolved, ...unguarded, ...idless.map(toMissingIdReason)];
 }
@@ -76,26 +80,4 @@ function describeRoutes(routes: readonly RouteEntry[]): string {
 
 function hasWildcard({ captured }: RouteEntry): boolean {
   return captured?.destinations.some((pattern) => pattern.includes('*')) === true;
-}
-
-/** Their subscribers name a queue, and which exchange feeds it is not in the code that consumes. */
-const queueBuses: readonly string[] = ['amqplib', 'amqp-connection-manager'];
-
-/** A subscriber that does not tell its destination may be one of the event's. */
-function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean {
-  if (subscriber.destination === null) return true;
-  if (route.address === 'routing-key' && queueBuses.includes(subscriber.bus)) return true;
-  const { destination } = subscriber;
-  // A captured message brings its own routing key, so any queue of RabbitMQ may get it.
-  if (route.captured !== undefined && route.transport === 'amqp' && /amqp|rabbit/.test(subscriber.bus)) return true;
-  const allowed = route.captured?.destinations ?? [];
-  if (allowed.some((pattern) => mayOverlap(pattern, destination))) return true;
-  return [route.destination, route.type, ...allowed].some((name) => name !== null && isSubscription(destination, name));
-}
-
-/** Whether a route's destination with `*` and a subscription, which may have wildcards too, can mean the same name. */
-function mayOverlap(pattern: string, subscription: string): boolean {
-  if (!pattern.includes('*')) return false;
-  const [[allowed = ''], [subscribed = '']] = [pattern.split('*'), subscription.split(/[*#>+]/)];
-  return subscribed.startsWith(allowed) || (subscribed !== subscription && allowed.startsWith(subscribed));
 }

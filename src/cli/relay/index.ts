@@ -6,6 +6,7 @@ import type { Subscriber } from '../../core/finding.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { connectorReasons } from '../../plan/connector.js';
+import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
@@ -13,6 +14,7 @@ import { isAsRecorded } from '../../editing/same-code.js';
 import { readRouteFiles, toRouteEntry } from '../../generate/code/captured-routes.js';
 import { findOldSettings } from '../../generate/code/compiler-settings.js';
 import { codeFile, findCodeFile } from '../../generate/code/language.js';
+import { planRelaySetting } from '../../generate/code/recovery.js';
 import { readRoutes, type RouteEntry } from '../../generate/code/routes.js';
 import { hasSymfonyCode } from '../../generate/symfony/application.js';
 import { hasCodeFor } from '../../generate/code/variants.js';
@@ -32,6 +34,7 @@ import { withHeaderReading } from '../../plan/unread-ids.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from '../../generate/relay/generate.js';
 import { olderCode } from '../../generate/relay/older-code.js';
+import { runInsideRelay } from './inside.js';
 import { report } from './report.js';
 import { runSymfonyRelay } from './symfony.js';
 import { analyseProject } from '../analyse.js';
@@ -47,9 +50,10 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
   const { result } = await analyseProject(context);
-  const reasons = (await gate(context, routes, result)).filter(
+  const reasons = (await gate(context, service, routes, result)).filter(
     ({ code }) => code !== 'no-routes' || options.transport === undefined,
   );
+  if (options.inside === true) return runInsideRelay(context, options, { service, gate: reasons });
   const { module, transport, leader, deploy } = options;
   const open = [
     ...(options.force === undefined ? reasons : []),
@@ -67,6 +71,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     passed: options.force ? reasons : [],
     warnings: [...findWarnings(context, service, result), ...(generated?.warnings ?? [])],
     steps: generated?.steps ?? [],
+    needsCutOver: generated?.needsCutOver ?? true,
     hasModule: generated?.generated.files.has('relay/relay.module.ts') === true,
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
@@ -144,17 +149,20 @@ async function deliveryOf(context: CommandContext, service: ServiceConfig): Prom
     service,
     topics: new Map(routes.map(({ type, destination }) => [type, destination ?? type])),
     obstacles: connectorReasons(service, routes),
-    open: await gate(context, routes, (await analyseProject(context)).result),
+    open: await gate(context, service, routes, (await analyseProject(context)).result),
   };
 }
 
 async function gate(
   context: CommandContext,
+  service: ServiceConfig,
   routes: readonly RouteEntry[],
   result: ScanResult,
 ): Promise<readonly Reason[]> {
   const subscribers = [...result.subscribers, ...(await subscribersBeside(context)), ...externalSubscribers(context)];
-  return relayGate(routes, subscribers, findMissingIds(context, result, subscribers));
+  const handlers = handlersOf({ ...result, subscribers }, resolveServices(context.workspace, context.config));
+  const missingIds = findMissingIds(context, result, subscribers);
+  return relayGate(routes, subscribers, missingIds, subscribersOfStored(handlers, service.name));
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */
@@ -197,7 +205,10 @@ async function apply(
     ...(await saveChanges(
       context,
       options,
-      await withExemptions(context, await formatNewChanges(workspace, [...changes, ...records])),
+      await withExemptions(context, [
+        ...planRelaySetting(workspace, service, 'process'),
+        ...(await formatNewChanges(workspace, [...changes, ...records])),
+      ]),
       relaySummary(service.name, 'relay', options.force),
     )),
     reasons: byHand,

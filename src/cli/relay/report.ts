@@ -18,7 +18,8 @@ export interface RelayResult {
   readonly steps: readonly string[];
   /** Whether the relay can run in the application of Nest, too. */
   readonly hasModule: boolean;
-  /** Replaces the cut-over and the start of a new process, for a service that has recovery. */
+  readonly needsCutOver: boolean;
+  /** Replaces the start of a new process, for a service that has recovery. */
   readonly startSteps?: readonly string[];
 }
 
@@ -57,21 +58,25 @@ function nextSteps({
   service,
   steps,
   hasModule,
+  needsCutOver,
   startSteps,
 }: Omit<RelayResult, 'passed' | 'warnings'>): string {
   const lines = outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : [];
-  const start = startSteps ?? [
-    ...(service.database === 'mongodb'
+  const cutOver =
+    service.database === 'mongodb'
       ? [
           'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
         ]
       : [
           `outboxify ops cut-over --service ${shellWord(service.name)} --write   unless it is done: closes the rows that were sent, and prints the instant`,
           'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
-        ]),
+        ];
+  const start = startSteps ?? [
     `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'it:'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
-  const numbered = [...steps, ...start].map((step, index) => `  ${index + 1}. ${step}`);
+  const numbered = [...steps, ...(needsCutOver ? cutOver : []), ...start].map(
+    (step, index) => `  ${index + 1}. ${step}`,
+  );
   return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');
 }

@@ -6,14 +6,15 @@ import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
-import { handlersOf } from '../../plan/handlers.js';
+import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
+import { isSubscribed, readServiceRoutes } from '../../plan/route-subscribers.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../generate/symfony/application.js';
 import { renderSymfonyRelay } from '../../generate/symfony/place.js';
-import { planRelayMode, readSymfonyRecoveryMode } from '../../generate/symfony/recovery.js';
-import { readSymfonyRoutes, shortName } from '../../generate/symfony/whitelist.js';
+import { planRelayMode } from '../../generate/symfony/recovery.js';
+import { readSymfonyRoutes } from '../../generate/symfony/whitelist.js';
 import { classFile, readClass } from '../../generate/symfony/layout.js';
 import { symfonyRelayParts, testClasses } from '../../generate/symfony/optional-parts.js';
 import { composerPackages } from '../../workspace/composer.js';
@@ -31,8 +32,10 @@ import { runConnector } from './cdc.js';
 import { withoutInbox } from './gate.js';
 import { olderCode } from '../../generate/relay/older-code.js';
 import { describeOrder, findOrderedKinds } from '../../generate/relay/order.js';
+import { runInsideRelay } from './inside.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
+import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
 import { assertParts } from '../../generate/relay/parts.js';
 import { analyseProject } from '../analyse.js';
 
@@ -55,13 +58,15 @@ export async function runSymfonyRelay(
     ...result,
     subscribers: [...result.subscribers, ...externalSubscribers(context)],
   });
+  if (options.inside === true) return runInsideRelay(context, options, { service, gate: reasons });
   if (options.cdc !== undefined || options.switch !== undefined)
     return runConnector(context, options, { ...symfonyDelivery(context, options, service), open: reasons });
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
   const orderedKinds = findOrderedKinds(context.workspace, service, [{ transport: 'messenger' }]);
   const parts = [...(options.with ?? []), ...(orderedKinds.length > 0 ? ['ordering'] : [])];
   const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service);
-  const hasRecovery = readSymfonyRecoveryMode(context.workspace, service) !== 'none';
+  const recovery = readServiceRecovery(context.workspace, service);
+  const hasRecovery = recovery !== null;
   report(context, options, {
     outcome,
     service,
@@ -82,6 +87,7 @@ export async function runSymfonyRelay(
           ]),
     ],
     hasModule: false,
+    needsCutOver: recovery?.needsCutOver ?? true,
     ...(hasRecovery ? { startSteps: listStartSteps(service, parts, options) } : {}),
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
@@ -117,17 +123,14 @@ function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
 
 /** The relay delivers each event a second time, so every subscriber of a stored event needs its inbox first. */
 function gate({ workspace, config }: CommandContext, service: ServiceConfig, result: ScanResult): readonly Reason[] {
-  const routes = readSymfonyRoutes(workspace, service).filter(({ kind }) => kind === 'message');
+  const routes = readServiceRoutes(workspace, service);
   if (routes.length === 0) {
     const message = `'${service.outbox}/Routes' allows no message: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or add a class that implements Route for each message that you store.`;
     return [{ code: 'no-routes', message }];
   }
-  const names = routes.flatMap(({ type }) => [type, shortName(type)]);
-  const ofHandlers = handlersOf(result, resolveServices(workspace, config))
-    .filter((handler) => handler.service === service.name && handler.stage !== 'legacy')
-    .flatMap(({ subscribers }) => subscribers);
+  const ofHandlers = subscribersOfStored(handlersOf(result, resolveServices(workspace, config)), service.name);
   const getsEvent = (subscriber: Subscriber): boolean =>
-    subscriber.destination === null || names.includes(subscriber.destination) || ofHandlers.includes(subscriber);
+    routes.some((route) => isSubscribed(subscriber, route)) || ofHandlers.includes(subscriber);
   return result.subscribers
     .filter((subscriber) => !bearsCopies(subscriber) && getsEvent(subscriber))
     .map((subscriber) => withoutInbox(subscriber, result.subscribers, 'the whitelist'));

@@ -142,7 +142,17 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       const known = serviceFacts(facts, service);
       const hasRelay = known?.hasRelay === true || known?.connectorTypes !== undefined;
       return handlerSections(
-        { name, findings, to, service, table: known?.outbox, subscribers, hasRelay, force: options.force },
+        {
+          name,
+          findings,
+          to,
+          service,
+          table: known?.outbox,
+          subscribers,
+          hasRelay,
+          recovery: known?.recovery,
+          force: options.force,
+        },
         prepared,
         quote,
       );

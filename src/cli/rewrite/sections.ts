@@ -1,6 +1,7 @@
-import { findEventName, type Finding, type Subscriber } from '../../core/finding.js';
+import { bearsCopies, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { invocation, shellWord } from '../../core/invocation.js';
-import type { TableFacts } from '../../plan/facts.js';
+import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
+import { recoveryCommand, SECOND_HALF } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
@@ -18,6 +19,7 @@ export interface HandlerChange {
   readonly force: string | undefined;
   /** Whether the service already has a relay or a connector. */
   readonly hasRelay: boolean;
+  readonly recovery?: ServiceFacts['recovery'] | undefined;
 }
 
 /** Names a message by its bus where only the run time knows its name. */
@@ -40,9 +42,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
       ? {
           changes: [
             `${handler} stores ${events} in the outbox${prepared.protection === 'gap' ? ' before it sends' : ', in the same transaction as its write'}.`,
-            change.hasRelay
-              ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
-              : 'It still publishes directly. A stored event is delivered only once the relay runs.',
+            `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
           ],
           first: [tableLine('outbox', change, quote), ...(change.hasRelay ? [everyInbox] : [])],
           back: 'The outbox table and its rows can stay.',
@@ -52,8 +52,11 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
             `${handler} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
             ...(findings.some(({ publish }) => /amqp|golevelup/.test(publish.bus)) ? [NEEDS_QUEUE] : []),
           ],
-          first: [`The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`, everyInbox],
-          back: 'The handler then publishes directly again, and the inboxes drop the duplicates.',
+          first: [
+            `The relay of ${quote(service)}${change.recovery?.needsCutOver === false ? '' : ', after its cut-over'}. Without it, nothing is delivered.`,
+            everyInbox,
+          ],
+          back: `The handler then publishes directly again, ${describeDuplicates(change, quote)}`,
         };
   return [
     {
@@ -71,6 +74,31 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
   ];
+}
+
+/** Says who sends a stored event whose direct publish has failed. */
+function describeDelivery(
+  { hasRelay, recovery, service, findings }: HandlerChange,
+  prepared: Prepared,
+  quote: Quote,
+): string {
+  if (hasRelay) return 'The service has a relay, so subscribers get each event twice once the relay has its route.';
+  const byRelay = 'A stored event is delivered only once the relay runs.';
+  const isPhp = findings[0]?.handler.file.endsWith('.php') === true;
+  if (!isPhp && !prepared.changes.some(({ after }) => /\b[wW]ithOutbox\(/.test(after ?? ''))) return byRelay;
+  if (recovery == null) return `${byRelay} ${quote(recoveryCommand(service))} has the service send it instead.`;
+  // The notes of the rewrite name each event that recovery cannot send, or not yet.
+  return prepared.followUps.some((note) => /once a relay runs|add: recoverWith/.test(note))
+    ? 'Recovery sends a stored event whose publish has failed, with the exceptions below.'
+    : `If that fails or the process dies, the service sends the stored event itself, so nothing more is needed. ${SECOND_HALF}`;
+}
+
+function describeDuplicates({ subscribers, force }: HandlerChange, quote: Quote): string {
+  const open = subscribers.filter((subscriber) => !bearsCopies(subscriber)).map(({ name }) => quote(name));
+  if (open.length > 0) return `so each event arrives twice. Without an inbox, these process both: ${open.join(', ')}.`;
+  return force === undefined
+    ? 'and the inboxes drop the duplicates.'
+    : 'so each event arrives twice. The gate was overridden: check that every subscriber has an inbox.';
 }
 
 export function integrationSections(

@@ -7,6 +7,7 @@ import {
   connectorProblem,
   cutOverOf,
   hasOnlyConnector,
+  needsCutOver,
   type ProjectFacts,
   type ServiceFacts,
 } from '../../plan/facts.js';
@@ -14,9 +15,10 @@ import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
-import { noStep, nextSteps, nextTarget, unmetAfterRecording, type Progress } from '../../plan/next.js';
+import { noStep, nextSteps, nextTarget, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
+import { isAtRest, isProtected, isSecondHalfOptional, lacksRecovery, recoveryCommand } from '../../plan/recovery.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
@@ -39,6 +41,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...subscriberCounts(facts),
     counts(facts.handlers),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
+    ...(isSecondHalfOptional(facts) ? [PROTECTED] : []),
     next === undefined
       ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
         ? 'Nothing is left to do here.'
@@ -62,6 +65,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
       ? []
       : [
           line('outbox', table(service.outbox)),
+          ...recoveryLines(service),
           ...(service.connectorTypes === undefined
             ? []
             : [line('connector', connectorText(connectorProblem(facts, name)))]),
@@ -69,16 +73,13 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...(service.handlers.length === 0 || hasOnlyConnector(service)
       ? []
       : [
-          line(
-            'relay',
-            service.hasRelay
-              ? `${service.config.outbox}/${service.config.orm === 'doctrine' ? placedName(service.config, 'Relay') : 'relay'}`
-              : 'no code yet',
-          ),
+          line('relay', relayText(service)),
           line(
             'cut-over',
             cutOver === null
-              ? 'not done'
+              ? needsCutOver(service)
+                ? 'not done'
+                : 'not needed'
               : `${String(cutOver.details['instant'] ?? cutOver.recordedAt)}, by ${printable(cutOver.by)}${handedOver === 0 ? '' : `; it left ${handedOver} unconfirmed ${handedOver === 1 ? 'event' : 'events'} to the relay`}`,
           ),
           ...(advice === null ? [] : [line('warning', advice)]),
@@ -99,8 +100,24 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
           ),
           ...idless.map((each) => line('warning', printable(describeMissingId(each)))),
         ]),
-    ...(figures === undefined ? [] : figureLines(figures)),
+    ...(figures === undefined ? [] : figureLines(figures, service.recovery !== null)),
   ];
+}
+
+function recoveryLines(service: ServiceFacts): readonly string[] {
+  const { recovery, config } = service;
+  if (lacksRecovery(service))
+    return [line('recovery', `none, so nothing sends a missed event yet: '${recoveryCommand(config.name)}' adds it`)];
+  if (recovery === null || service.hasRelay) return [];
+  const left = recovery.unrecoveredTypes.map((type) => `'${printable(type)}'`).join(', ');
+  const except = left === '' ? '' : `, except ${left}, which only a relay can send`;
+  return [line('recovery', `the service sends the events that it has stored but not sent${except}`)];
+}
+
+function relayText({ config, hasRelay, recovery }: ServiceFacts): string {
+  if (recovery?.relay === 'inside') return 'inside the service';
+  if (hasRelay) return `${config.outbox}/${config.orm === 'doctrine' ? placedName(config, 'Relay') : 'relay'}`;
+  return recovery?.unrecoveredTypes.length === 0 ? 'none (optional)' : 'no code yet';
 }
 
 /** The subscribers of other repositories that can receive an event of this one, by scan file. */
@@ -134,7 +151,7 @@ function table({ migration, hasCode }: ServiceFacts['outbox']): string {
   return hasCode ? printable(migration) : `${printable(migration)}, but no code`;
 }
 
-function figureLines({ outbox, inbox }: Figures): readonly string[] {
+function figureLines({ outbox, inbox }: Figures, hasRecovery = false): readonly string[] {
   const waiting =
     outbox === null || outbox.oldestPendingSeconds === null
       ? ''
@@ -151,9 +168,12 @@ function figureLines({ outbox, inbox }: Figures): readonly string[] {
       : [
           line(
             'missed',
-            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the legacy publish did not send; the relay delivers them after the cut-over`,
+            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the legacy publish did not send; ${hasRecovery ? 'they wait for recovery, or their send is under way' : 'the relay delivers them after the cut-over'}`,
           ),
         ]),
+    ...(outbox === null || (!hasRecovery && outbox.recovered.count === 0)
+      ? []
+      : [line('recovered', `${countText(outbox.recovered)} of the sent rows`)]),
     ...(outbox === null || outbox.failed.count === 0
       ? []
       : [line('', "'outboxify ops failed' shows the errors; 'outboxify explain failed-rows' says what to do")]),
@@ -172,7 +192,10 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
   const width = Math.max(...handlers.map(({ label }) => label.length));
   const lines = handlers.map((handler) => {
     const open = nextGates(handler, { handlers, ...facts }).filter(({ reasons }) => reasons.length > 0);
-    const gate = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
+    const waiting = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
+    const gate = isAtRest(handler, { handlers, ...facts })
+      ? style.dim(`  protected by recovery${handler.protection === 'gap' ? ', except in its gap' : ''}`)
+      : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
     return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}${below}`;
@@ -205,12 +228,13 @@ export function toJsonStatus(progress: Progress): object {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
     services: facts.services.map(
-      ({ config, outbox, inbox, hasRelay, connectorTypes, unconfirmedRoutes, missingRoutes }) => ({
+      ({ config, outbox, inbox, hasRelay, recovery, connectorTypes, unconfirmedRoutes, missingRoutes }) => ({
         name: config.name,
         root: config.root,
         outbox,
         inbox,
         relay: hasRelay,
+        recovery,
         ...(connectorTypes === undefined
           ? {}
           : { connector: { types: connectorTypes, delivers: connectorProblem(facts, config.name) === null } }),
@@ -253,6 +277,7 @@ export function toJsonStatus(progress: Progress): object {
       kind: handler.kind,
       events: handler.events,
       protection: handler.protection,
+      ...(isProtected(handler, facts) ? { recovered: true } : {}),
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
       proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
@@ -261,6 +286,7 @@ export function toJsonStatus(progress: Progress): object {
       step: id,
       title,
       commands: targets.map(commandLine),
+      ...(targets[0].isOptional === true ? { optional: true } : {}),
     })),
   };
 }

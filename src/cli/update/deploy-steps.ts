@@ -22,11 +22,14 @@ export function withDeploySteps(description: Description, steps: readonly Reason
   // The messages have the project's names in single quotes.
   const quoted = (message: string, quote: Quote): string =>
     message.replace(/'([^']+)'/g, (_, name: string) => quote(name));
+  const linesOf = (isRecovery: boolean, quote: Quote): readonly string[] =>
+    steps.filter(({ code }) => (code === 'recovery') === isRecovery).map(({ message }) => quoted(message, quote));
   return {
     ...description,
     sections: (quote) => [
       ...description.sections(quote),
-      { title: 'Before you deploy', lines: steps.map(({ message }) => quoted(message, quote)) },
+      { title: 'What subscribers can notice', lines: linesOf(true, quote) },
+      { title: 'Before you deploy', lines: linesOf(false, quote) },
     ],
   };
 }

@@ -1,7 +1,7 @@
 import { CancelledError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
-import { noStep, eachStep, type Step } from '../../plan/next.js';
+import { noStep, PROTECTED, eachStep, type Step } from '../../plan/next.js';
 import { commandLine } from '../../wizard/question.js';
 import type { Session } from '../../wizard/session.js';
 import { runSession } from '../../wizard/wizard.js';
@@ -80,6 +80,7 @@ function sayNext({ format }: WizardOptions, { out, steps, flags }: Next): void {
     return;
   }
   const [next] = steps;
+  if (next?.targets[0].isOptional === true) out.print(PROTECTED);
   out.print(next === undefined ? noStep : `Next: ${next.title}.\n  ${commands(next).join('\n  ')}`);
   out.note(`Nothing is asked without a terminal. Commands: ${invocation} --help`);
 }

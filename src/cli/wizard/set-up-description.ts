@@ -6,6 +6,7 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { quoteProse, type Description, type Quote, type Section } from '../git/description.js';
 import { setUpSubject } from '../git/summaries.js';
+import { NOTICE } from '../migration/recovery.js';
 
 /** What the commands of one set-up have done together. */
 export interface SetUp {
@@ -32,9 +33,19 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
       { title: 'Before you merge', lines: base === null ? [] : [`Built on ${quote(base)}. Merge that branch first.`] },
       { title: 'What changes', lines: [purpose, ...describeJoins(setUp, quote)], block: setUp.titles },
       ...fileSections(setUp, quote),
-      { title: 'Notes', lines: setUp.notes.map((note) => quoteProse(note.replace(REASON_CODE, ''), quote)) },
+      { title: 'What subscribers can notice', lines: setUp.notes.some(hasNotice) ? [NOTICE] : [] },
+      {
+        title: 'Notes',
+        lines: setUp.notes
+          .filter((note) => !hasNotice(note))
+          .map((note) => quoteProse(note.replace(REASON_CODE, ''), quote)),
+      },
     ],
   };
+}
+
+function hasNotice(note: string): boolean {
+  return note.includes(NOTICE);
 }
 
 /** Returns what the terminal shows in place of the commands' output. */

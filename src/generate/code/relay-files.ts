@@ -34,6 +34,7 @@ export interface RelayPlan {
   readonly hasCheck?: boolean;
   readonly parts?: readonly RelayPart[];
   readonly isOrdered?: boolean;
+  readonly skipsCutOver?: boolean;
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
   /** Whether the table has the column `delivery`; missing: it may not. */
@@ -97,7 +98,7 @@ function placeRelayFile(
     case 'relay/parts.ts':
       return {
         file,
-        content: adapt(renderParts(service, { parts, leaders, isOrdered: plan.isOrdered === true }), style),
+        content: adapt(renderParts(service, { ...plan, parts, leaders }), style),
       };
     case 'relay/leader.ts':
       return { file, content: keepLeaders(content, leaders).replaceAll('example-service', unitName(service.name)) };

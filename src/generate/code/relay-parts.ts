@@ -13,6 +13,8 @@ export interface ChosenParts {
   readonly leaders: readonly RelayLeader[];
   /** Whether the relay keeps the order without `OUTBOX_ORDER`. */
   readonly isOrdered?: boolean;
+  /** Whether the relay starts without `OUTBOX_CUT_OVER_AT`. */
+  readonly skipsCutOver?: boolean;
 }
 
 /** The file that `relay/parts.ts` imports for a part. */
@@ -29,6 +31,7 @@ export function findParts(read: (name: string) => string | null | undefined): Ch
     ),
     leaders: leadersIn(text),
     isOrdered: /defaultOrder: ['"]aggregate/.test(text),
+    skipsCutOver: /\bneedsCutOver: false/.test(text),
   };
 }
 
@@ -55,6 +58,7 @@ export function renderParts(service: ServiceConfig, chosen: ChosenParts): string
   const fields: string[] = [];
   if (has('ordering')) fields.push(use('ordering', stems.ordering));
   if (chosen.isOrdered === true) fields.push("defaultOrder: 'aggregate'");
+  if (chosen.skipsCutOver === true) fields.push('needsCutOver: false');
   if (leads.length > 0) fields.push(`leaders: [\n${leads.map((lead) => `    ${lead},\n`).join('')}  ]`);
   if (has('wake-up'))
     fields.push(

@@ -38,6 +38,7 @@ import { recordFiles } from '../update/record.js';
 import { describeOrder, findOrderedKinds } from './order.js';
 import { assertParts, possibleParts } from './parts.js';
 import { findProducerOptions } from './producer-options.js';
+import { readServiceRecovery } from './service-recovery.js';
 import { chooseTransports, findPeers } from './transports.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
@@ -63,6 +64,7 @@ export interface Generated {
   /** What the user has to do for its brokers. */
   readonly steps: readonly string[];
   readonly warnings: readonly Reason[];
+  readonly needsCutOver: boolean;
   /** The record of what the service was given, with these files. */
   readonly generated: GeneratedCode;
 }
@@ -106,12 +108,16 @@ export async function generateRelay(
   const orderedKinds = findOrderedKinds(workspace, service, routes);
   const isOrdered = present.isOrdered === true || (orderedKinds.length > 0 && canChooseParts(context, service, known));
   const parts = [...present.parts, ...(wishes.with ?? []), ...(isOrdered ? ['ordering'] : [])];
+  const skipsCutOver =
+    present.skipsCutOver === true ||
+    (readServiceRecovery(workspace, service)?.needsCutOver === false && canChooseParts(context, service, known));
   const plan = {
     style,
     transports,
     leaders: leading,
     parts: relayParts.filter((part) => parts.includes(part)),
     isOrdered,
+    skipsCutOver,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
     hasCheck: hasOutboxCheck(known?.files.keys()),
     hasDelivery: hasScope(workspace, service),
@@ -207,6 +213,7 @@ export async function generateRelay(
               message: `'${publishersFile}' has no list of publishers to add to. Add by hand, the last of it to what createPublishers answers:\n${[...lines.flatMap(({ imports }) => imports), ...lines.flatMap(({ entries }) => entries)].join('\n')}`,
             },
           ],
+    needsCutOver: !skipsCutOver,
     warnings: [
       ...describeOrder(orderedKinds, isOrdered),
       ...findProducerOptions(workspace, service, extended ?? own ?? first),

@@ -20,7 +20,7 @@ interface Checked {
   readonly followUps: readonly Reason[];
 }
 
-const WHERE_RECOVERY_RUNS = {
+export const WHERE_RECOVERY_RUNS = {
   code: 'recovery-in-workers',
   message:
     "Recovery runs in your Messenger workers, and sends each stored message whose send was not confirmed within 30 seconds. If this application has no worker, run 'bin/console app:outbox:dispatch', or the same with '--once' from cron.",

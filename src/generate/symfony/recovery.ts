@@ -20,6 +20,16 @@ export function readSymfonyRecoveryMode(
   return /^['"]relay['"]/.test(MODE.exec(text)?.[2] ?? '') ? 'relay' : 'recover';
 }
 
+/** Whether the outbox has rows from before recovery. */
+export function needsSymfonyCutOver(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
+  return /^[\t ]*(?:\w+\s+)+NEEDS_CUT_OVER\s*=\s*true\b/m.test(readClass(workspace, service, SETTINGS) ?? '');
+}
+
+/** The record has the template without this line, so that `update` keeps it. */
+function withCutOverNeeded(text: string): string {
+  return text.replace(/^([\t ]*).*\bMODE\s*=.*?(\r?\n)/m, '$&$1public const NEEDS_CUT_OVER = true;$2');
+}
+
 /** Whether something sends every stored message: a relay of its own, or recovery in the mode `relay`. */
 export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
   const mode = readSymfonyRecoveryMode(workspace, service);
@@ -39,7 +49,11 @@ export async function planSymfonyRecovery(
   const files = await formatNewFiles(workspace, isNeeded ? renderSymfonyRecovery({ workspace, service, tables }) : []);
   const changes = files
     .filter(({ file }) => workspace.read(file) === null)
-    .map(({ file, content }) => ({ file, before: null, after: content }));
+    .map(({ file, content }) => ({
+      file,
+      before: null,
+      after: file === classFile(service, SETTINGS) ? withCutOverNeeded(content) : content,
+    }));
   return {
     changes: await formatNewChanges(workspace, changes),
     files,

@@ -18,6 +18,8 @@ export interface OptionalParts {
   };
   /** Applies if `OUTBOX_ORDER` is not set. */
   readonly defaultOrder?: 'none' | 'aggregate';
+  /** False if the service had recovery from the start. Without `OUTBOX_CUT_OVER_AT`, every pending row is then sent. */
+  readonly needsCutOver?: boolean;
   /** By the value of `OUTBOX_LEADER`. */
   readonly leaders?: readonly (readonly [string, (url: string, times: LeadTimes, database: Database) => Leading])[];
   readonly listen?: (url: string, wake: () => void) => () => Promise<void>;

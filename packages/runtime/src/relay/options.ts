@@ -94,8 +94,9 @@ export function readRelayOptions(
   const leaderUrl = env['OUTBOX_LEADER_URL'] ?? '';
   if (leaderUrl === '' && leader !== 'off' && leader !== 'on')
     faults.push(`OUTBOX_LEADER_URL is not set; OUTBOX_LEADER=${leader} needs the address of the server.`);
+  const noCutOver = parts?.needsCutOver === false ? '2000-01-01T00:00:00Z' : undefined;
   const options: RelayOptions = {
-    cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'], faults),
+    cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'] || noCutOver, faults),
     batchSize: number('OUTBOX_BATCH_SIZE', 500),
     clearsSent: word('OUTBOX_CLEAR_SENT', ['off', 'on']) === 'on',
     publishTimeoutMs: number('OUTBOX_PUBLISH_TIMEOUT_MS', 5_000),

@@ -4,6 +4,7 @@ import {
   cutOverMark,
   handedOverMark,
   inboxLimit,
+  recoveredMark,
   searchLimit,
   sendNotes,
   type InboxFigures,
@@ -11,6 +12,8 @@ import {
 } from '../operations/figures.js';
 import type { Collection } from './connection.js';
 import { count, ofTypes, read } from './queries.js';
+
+export const unconfirmedNote = new RegExp(`^${sendNotes.notConfirmed}`);
 
 interface Waiting {
   readonly _id: string;
@@ -51,12 +54,17 @@ export async function readOutboxFigures(
     };
   });
   const newest = [{ $match: { status: 'pending' } }, { $sort: { occurred_at: -1 } }, { $limit: searchLimit }];
-  const isMissed = { last_error: { $in: [sendNotes.notConfirmed, handedOverMark] }, ...ofTypes(types) };
+  const isMissed = { last_error: { $in: [unconfirmedNote, handedOverMark] }, ...ofTypes(types) };
+  const sent = capped(await count(outbox, part('sent')));
   return {
     pending: capped(total(pending)),
-    sent: capped(await count(outbox, part('sent'))),
+    sent,
     failed: capped(total(failed)),
     cutOver: capped(await count(outbox, [...part('sent'), { $match: { last_error: { $regex: `^${cutOverMark}` } } }])),
+    recovered: {
+      count: await count(outbox, [...part('sent', -1), { $match: { last_error: recoveredMark } }]),
+      isCapped: sent.isCapped,
+    },
     missed: {
       count: await count(outbox, [...newest, { $match: isMissed }]),
       isCapped: (await count(outbox, newest)) >= searchLimit,

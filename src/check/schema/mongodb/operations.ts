@@ -2,14 +2,14 @@ import type { TablesConfig } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
 import { chooseInstant, instantIn, markOf, sortBacklog, type Backlog } from '../operations/cut-over.js';
 import type { FailedMessage, RetrySelection } from '../operations/failed.js';
-import { cutOverMark, droppedMark, handedOverMark, sendNotes } from '../operations/figures.js';
+import { closedByService, cutOverMark, droppedMark, handedOverMark, sendNotes } from '../operations/figures.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations/operations.js';
 import { idsAtOnce, settleTime, type Sighting, type StoredEvent } from '../operations/parity.js';
 import { countLimit } from '../operations/purge.js';
 import { toIso } from '../operations/table.js';
 import type { TableRole } from '../../../sql/tables.js';
 import type { Collection, MongodbConnection } from './connection.js';
-import { readInboxFigures, readOutboxFigures } from './figures.js';
+import { readInboxFigures, readOutboxFigures, unconfirmedNote } from './figures.js';
 import { count, inBatches, ofTypes, read } from './queries.js';
 
 /** The documents, as `templates/outbox/rows.mongodb.ts` stores them. */
@@ -40,6 +40,7 @@ type Clock = () => Promise<number>;
 
 const day = 24 * 60 * 60 * 1000;
 const isMarked = new RegExp(`^${cutOverMark}`);
+const isUnconfirmed = { $regexMatch: { input: '$last_error', regex: unconfirmedNote } };
 const withoutBody = { $project: { payload: 0, delivery: 0 } };
 
 export function mongodbOperations(connection: MongodbConnection, tables: TablesConfig): Operations {
@@ -152,7 +153,12 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
       inBatches(
         outbox,
         failed(selection),
-        setting(outbox, { status: 'pending', attempts: 0, last_error: null, available_at: '$$NOW' }),
+        setting(outbox, {
+          status: 'pending',
+          attempts: 0,
+          last_error: { $cond: [isUnconfirmed, sendNotes.notConfirmed, null] },
+          available_at: '$$NOW',
+        }),
         options,
       ),
   };
@@ -185,7 +191,7 @@ function messages(outbox: Collection, now: Clock): Pick<OutboxOperations, 'readM
       let isCapped = false;
       for (const status of ['sent', 'pending', 'failed']) {
         const found = await read<OutboxDocument>(outbox, [
-          { $match: { status, ...wanted } },
+          { $match: { status, ...wanted, $nor: [{ status: 'sent', last_error: { $in: closedByService } }] } },
           { $sort: { occurred_at: -1 } },
           { $limit: limit },
           withoutBody,
@@ -201,15 +207,15 @@ function messages(outbox: Collection, now: Clock): Pick<OutboxOperations, 'readM
 
 const noteOfKind: Readonly<Record<keyof Backlog, unknown>> = {
   sent: sendNotes.sent,
-  missed: sendNotes.notConfirmed,
-  unnoted: { $nin: Object.values(sendNotes) },
+  missed: unconfirmedNote,
+  unnoted: { $nin: [sendNotes.sent, unconfirmedNote] },
 };
 
 function cutOver(
   outbox: Collection,
   now: Clock,
   own: object,
-): Pick<OutboxOperations, 'markedInstant' | 'planCutOver' | 'cutOver'> {
+): Pick<OutboxOperations, 'markedInstant' | 'readBacklog' | 'planCutOver' | 'cutOver'> {
   const before = (instant: string, status: string): object => ({
     status,
     occurred_at: { $lt: new Date(instant) },
@@ -233,6 +239,7 @@ function cutOver(
       ]);
       return instantIn(found?.mark ?? null);
     },
+    readBacklog: async () => readBacklog(toIso((await now()) + 1)),
     planCutOver: (request) =>
       chooseInstant(
         {
@@ -249,11 +256,12 @@ function cutOver(
         },
         request,
       ),
-    async cutOver({ instant, unnoted, clears = false }, options) {
+    async cutOver({ instant, unnoted, clears = false, keepsNotes = false }, options) {
       const clearing = clears ? { payload: '{}', delivery: '$$REMOVE' } : {};
       const { close, deliver } = sortBacklog(unnoted);
       const mark = setting(outbox, { status: 'sent', sent_at: '$$NOW', last_error: markOf(instant), ...clearing });
-      const handOver = setting(outbox, { occurred_at: new Date(instant), last_error: handedOverMark });
+      const note = keepsNotes ? { $cond: [isUnconfirmed, '$last_error', handedOverMark] } : handedOverMark;
+      const handOver = setting(outbox, { occurred_at: new Date(instant), last_error: note });
       const marked = await inBatches(outbox, rowsOf(instant, close), mark, options);
       const handedOver = await inBatches(outbox, rowsOf(instant, deliver), handOver, options);
       return { marked, handedOver, rest: await readBacklog(instant) };

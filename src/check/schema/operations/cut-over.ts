@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ToolError, UsageError } from '../../../core/errors.js';
 import { changeRows, type BatchOptions, type RowChange } from './batches.js';
-import { cutOverMark, handedOverMark, sendNotes } from './figures.js';
+import { cutOverMark, handedOverMark, isUnconfirmed, sendNotes } from './figures.js';
 import { databaseNow, ofTypes, placeholders, queryOne, toIso, type OperatedTable } from './table.js';
 
 /** The pending rows from before an instant, by what is known of their legacy send. */
@@ -40,6 +40,8 @@ export interface CutOverOrder {
   readonly unnoted: UnnotedChoice | null;
   /** Whether the rows that it closes lose their payload and their delivery. */
   readonly clears?: boolean;
+  /** Whether unconfirmed rows keep their note, by which recovery finds them until the relay runs. */
+  readonly keepsNotes?: boolean;
 }
 
 export interface CutOverResult {
@@ -183,14 +185,14 @@ async function nextStorableTime(table: OperatedTable): Promise<number> {
 
 const isOfKind: Readonly<Record<keyof Backlog, string>> = {
   sent: `last_error = '${sendNotes.sent}'`,
-  missed: `last_error = '${sendNotes.notConfirmed}'`,
-  unnoted: `COALESCE(last_error, '') NOT IN ('${sendNotes.sent}', '${sendNotes.notConfirmed}')`,
+  missed: isUnconfirmed,
+  unnoted: `(last_error IS NULL OR NOT (last_error = '${sendNotes.sent}' OR ${isUnconfirmed}))`,
 };
 
 /** Closes the rows that were sent, and leaves the missed ones to the relay. It can be stopped and run again with the same instant. */
 export async function cutOver(
   table: OperatedTable,
-  { instant, unnoted, clears = false }: CutOverOrder,
+  { instant, unnoted, clears = false, keepsNotes = false }: CutOverOrder,
   options: BatchOptions,
 ): Promise<CutOverResult> {
   const { name, words } = table;
@@ -208,13 +210,18 @@ export async function cutOver(
   };
   // With this time every relay, also an older one, finds them first among the rows after the cut-over.
   const handingOver = {
-    statement: `UPDATE ${name} SET occurred_at = ${words.moment}, last_error = ?`,
+    statement: `UPDATE ${name} SET occurred_at = ${words.moment}, last_error = ${keepsNotes ? `CASE WHEN ${isUnconfirmed} THEN last_error ELSE ? END` : '?'}`,
     values: [toStorableTime(table, Date.parse(instant)), handedOverMark],
   };
   // Closing comes first: the search for missed rows then has few others to pass.
   const marked = await changeRows(table, { ...closing, ...rowsOf(close) }, options);
   const handedOver = await changeRows(table, { ...handingOver, ...rowsOf(deliver) }, options);
   return { marked, handedOver, rest: await readBacklog(table, instant) };
+}
+
+/** Sorts all pending rows. The second covers a column that rounds its times up. */
+export async function readWholeBacklog(table: OperatedTable): Promise<Backlog> {
+  return readBacklog(table, toIso((await databaseNow(table)) + 1000));
 }
 
 async function readBacklog(table: OperatedTable, instant: string): Promise<Backlog> {

@@ -1,5 +1,6 @@
 import type { Binding } from '../connection.js';
 import { changeRows, type BatchOptions } from './batches.js';
+import { isUnconfirmed, sendNotes } from './figures.js';
 import { fromUuid, placeholders, queryOne, toIso, toUuid, type OperatedTable } from './table.js';
 
 /** A message that the relay has given up. */
@@ -71,7 +72,9 @@ export async function retryFailed(
   selection: RetrySelection,
   options: BatchOptions,
 ): Promise<number> {
-  const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = NULL, available_at = ${table.words.now}`;
+  // Recovery finds its rows by this note.
+  const note = `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.notConfirmed}' END`;
+  const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = ${note}, available_at = ${table.words.now}`;
   return changeRows(table, { statement, ...retryable(table, selection) }, options);
 }
 

@@ -24,6 +24,8 @@ export interface OutboxFigures {
   readonly oldestPendingSeconds: number | null;
   /** Rows that the cut-over marked as delivered by the legacy publish. */
   readonly cutOver: CappedCount;
+  /** Of the newest sent rows, those that recovery has sent. */
+  readonly recovered: CappedCount;
   /** Pending rows whose legacy send failed, never happened, or is still under way. */
   readonly missed: CappedCount;
   /** ISO time of the newest sent row that the relay published; null: it has published none. */
@@ -64,6 +66,19 @@ export const cutOverMark = 'delivered by the legacy publish';
 /** `last_error` of a pending row at dual-publish: from its insert on, and once the generated code has noted the send. */
 export const sendNotes = { notConfirmed: 'legacy publish: not confirmed', sent: 'legacy publish: sent' } as const;
 
+/** Tests for the note in SQL. A failed attempt of recovery adds its error to it. */
+export const isUnconfirmed = `last_error LIKE '${sendNotes.notConfirmed}%'`;
+
+/** `last_error` of a row that recovery has sent. */
+export const recoveredMark = 'recovered';
+
+/** `last_error` of the sent rows that a service has closed itself, so that no relay has sent a copy. */
+export const closedByService: readonly string[] = [
+  sendNotes.sent,
+  recoveredMark,
+  'legacy publish: cannot be confirmed',
+];
+
 /** `last_error` of a row that the cut-over has left to the relay. */
 export const handedOverMark = 'not sent by the legacy publish';
 
@@ -98,14 +113,17 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
   const bindings = (parts: number): readonly string[] => Array.from({ length: parts }, () => ownTypes).flat();
   const counted = (status: string): string => `(SELECT COUNT(*) FROM ${part('status', status)} AS counted)`;
   // Rows of the cut-over are the oldest that were sent, those of the relay the newest: only that end of the table is read.
-  const row = await queryOne<Numbers<'now' | 'pending' | 'sent' | 'failed' | 'cutOver' | 'oldest' | 'lastSentAt'>>(
+  const row = await queryOne<
+    Numbers<'now' | 'pending' | 'sent' | 'failed' | 'cutOver' | 'recovered' | 'oldest' | 'lastSentAt'>
+  >(
     table,
     `SELECT ${words.milliseconds(words.now)} AS now,
     ${counted('pending')} AS pending, ${counted('sent')} AS sent, ${counted('failed')} AS failed,
     (SELECT COUNT(*) FROM ${part('last_error', 'sent')} AS part WHERE last_error LIKE '${cutOverMark}%') AS "cutOver",
+    (SELECT COUNT(*) FROM ${part('last_error', 'sent', ' DESC')} AS part WHERE last_error = '${recoveredMark}') AS recovered,
     (SELECT ${words.milliseconds('occurred_at')} FROM ${name} WHERE status = 'pending'${own} ORDER BY occurred_at LIMIT 1) AS oldest,
     (SELECT ${words.milliseconds('MAX(sent_at)')} FROM ${part('sent_at, last_error', 'sent', ' DESC')} AS part WHERE last_error IS NULL) AS "lastSentAt"`,
-    bindings(6),
+    bindings(7),
   );
   const columns = 'message_type, status, occurred_at';
   const types = await connection.query<Numbers<'pending' | 'failed' | 'oldest'> & { readonly type: string }>(
@@ -123,6 +141,7 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
     sent: capped(row.sent),
     failed: capped(row.failed),
     cutOver: capped(row.cutOver),
+    recovered: { count: Number(row.recovered), isCapped: capped(row.sent).isCapped },
     missed: await countMissed(table),
     oldestPendingSeconds: age(row.oldest),
     lastSentAt: row.lastSentAt === null ? null : toIso(row.lastSentAt),
@@ -140,7 +159,7 @@ async function countMissed(table: OperatedTable): Promise<CappedCount> {
   const [own, types] = ofTypes(table);
   const { searched, missed } = await queryOne<Numbers<'searched' | 'missed'>>(
     table,
-    `SELECT COUNT(*) AS searched, COUNT(CASE WHEN last_error IN ('${sendNotes.notConfirmed}', '${handedOverMark}')${own} THEN 1 END) AS missed
+    `SELECT COUNT(*) AS searched, COUNT(CASE WHEN (${isUnconfirmed} OR last_error = '${handedOverMark}')${own} THEN 1 END) AS missed
     FROM (SELECT message_type, last_error FROM ${table.name} WHERE status = 'pending' ORDER BY occurred_at DESC LIMIT ${searchLimit}) AS part`,
     types,
   );

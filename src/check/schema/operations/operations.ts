@@ -1,6 +1,6 @@
 import type { TableRole } from '../../../sql/tables.js';
 import type { BatchOptions } from './batches.js';
-import type { CutOverOrder, CutOverPlan, CutOverRequest, CutOverResult } from './cut-over.js';
+import type { Backlog, CutOverOrder, CutOverPlan, CutOverRequest, CutOverResult } from './cut-over.js';
 import type { FailedMessage, FailedSelection, RetrySelection } from './failed.js';
 import type { Figures } from './figures.js';
 import type { ParityWindow, Sighting, StoredEvent, StoredEvents } from './parity.js';
@@ -34,6 +34,7 @@ export interface OutboxOperations extends Retention {
   readMessage(id: string): Promise<StoredMessage | null>;
   readEvents(window: ParityWindow): Promise<StoredEvents>;
   markedInstant(): Promise<string | null>;
+  readBacklog(): Promise<Backlog>;
   planCutOver(request: CutOverRequest): Promise<CutOverPlan>;
   cutOver(order: CutOverOrder, options: BatchOptions): Promise<CutOverResult>;
 }

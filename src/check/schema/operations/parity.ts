@@ -1,6 +1,6 @@
 import { groupBy } from '../../../core/group.js';
 import type { Binding } from '../connection.js';
-import { cutOverMark, droppedMark } from './figures.js';
+import { closedByService, cutOverMark, droppedMark } from './figures.js';
 import { databaseNow, fromUuid, placeholders, toIso, toUuid, type OperatedTable } from './table.js';
 
 /** An event that the relay has to deliver. Times are milliseconds since 1970. */
@@ -75,10 +75,11 @@ export async function readEvents(table: OperatedTable, { days, type, limit }: Pa
   const events: StoredEvent[] = [];
   let isCapped = false;
   for (const status of ['sent', 'pending', 'failed']) {
+    const uncopied = [droppedMark, ...(status === 'sent' ? closedByService : [])].map((note) => `'${note}'`);
     const rows = await connection.query<{ readonly id: unknown; readonly type: string; readonly at: number }>(
       `SELECT id, message_type AS type, ${words.milliseconds('occurred_at')} AS at FROM ${name}
         WHERE status = '${status}' AND occurred_at >= ${words.moment} AND COALESCE(sent_at, occurred_at) < ${words.moment}
-          AND (last_error IS NULL OR (last_error NOT LIKE '${cutOverMark}%' AND last_error <> '${droppedMark}'))${type === null ? '' : ' AND message_type = ?'} ORDER BY occurred_at DESC LIMIT ?`,
+          AND (last_error IS NULL OR (last_error NOT LIKE '${cutOverMark}%' AND last_error NOT IN (${uncopied.join(', ')})))${type === null ? '' : ' AND message_type = ?'} ORDER BY occurred_at DESC LIMIT ?`,
       [now - days * day, now - settleTime, ...(type === null ? [] : [type]), limit],
     );
     isCapped ||= rows.length === limit;

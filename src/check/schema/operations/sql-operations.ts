@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../../../core/config.js';
 import { forUsualColumns, type DatabaseConnection } from '../connection.js';
-import { cutOver, markedInstant, planCutOver } from './cut-over.js';
+import { cutOver, markedInstant, planCutOver, readWholeBacklog } from './cut-over.js';
 import { countRetryable, listFailed, retryFailed } from './failed.js';
 import { readFigures } from './figures.js';
 import type { Operations } from './operations.js';
@@ -26,6 +26,7 @@ export function sqlOperations(plain: DatabaseConnection, tables: TablesConfig): 
         readMessage: (id) => readMessage(table, id),
         readEvents: (window) => readEvents(table, window),
         markedInstant: () => markedInstant(table),
+        readBacklog: () => readWholeBacklog(table),
         planCutOver: (request) => planCutOver(table, request),
         cutOver: (plan, options) => cutOver(table, plan, options),
       };

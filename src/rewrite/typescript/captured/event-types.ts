@@ -66,7 +66,7 @@ function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
   return step.bus.transport === 'amqp' && step.method === 'publish' ? valuesAt(code, step, [1]) : ['*'];
 }
 
-function destinationsOf(code: Code, step: PublishStep): readonly string[] {
+export function destinationsOf(code: Code, step: PublishStep): readonly string[] {
   const { bus, method, client, frame } = step;
   if (bus === callBusRewriter) return [callName(code, step)];
   const path = bus.methods[method];

@@ -4,7 +4,7 @@ import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { Code } from '../trace/code.js';
-import { fileOf, levelsOf, rangeOf } from '../trace/trace.js';
+import { fileOf, levelsOf, rangeOf, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -79,16 +79,21 @@ export function findScopes(workspace: Workspace): readonly ts.Node[] {
   return scopes;
 }
 
+/** Returns the steps of a scope's work. */
+export function traceScope(callback: FunctionNode, code: Code): readonly Step[] {
+  const { body } = callback;
+  if (body === undefined) return [];
+  const { analysis, answers } = code.context;
+  const top = ts.isBlock(body) ? body.statements : [ts.factory.createExpressionStatement(body)];
+  const root = { parent: null, site: null, kind: 'root', fn: callback, statements: top } as const;
+  return new Tracer(code, analysis.result.findings, new Verdict(answers)).trace(root, { isBounded: false });
+}
+
 /** The tracer follows listeners and callbacks; the call graph adds functions that only defer a call. */
 export function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlySet<ts.Node> {
   const code = new Code(context);
-  const { body } = callback;
-  if (body === undefined) return new Set();
-  const top = ts.isBlock(body) ? body.statements : [ts.factory.createExpressionStatement(body)];
-  const root = { parent: null, site: null, kind: 'root', fn: callback, statements: top } as const;
-  const steps = new Tracer(code, context.analysis.result.findings, new Verdict(context.answers)).trace(root, {
-    isBounded: false,
-  });
+  if (callback.body === undefined) return new Set();
+  const steps = traceScope(callback, code);
   const functions = new Set([callback, ...steps.flatMap(levelsOf).map(({ frame }) => frame.fn)]);
   for (const fn of functions) {
     const spans = context.analysis

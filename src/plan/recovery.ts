@@ -1,0 +1,62 @@
+import type { Finding } from '../core/finding.js';
+import { invocation, shellWord } from '../core/invocation.js';
+import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
+import type { HandlerState } from './handlers.js';
+
+export const SECOND_HALF =
+  'Inboxes, a relay and outbox-only are optional. They buy requests that never wait for the broker, order, and no duplicate effects.';
+
+/** Whether the service itself sends the events that a handler at dual-publish has stored but not sent. */
+export function isProtected({ stage, service, storedTypes }: HandlerState, facts: ProjectFacts): boolean {
+  const recovery = serviceFacts(facts, service)?.recovery ?? null;
+  return (
+    stage === 'dual-publish' &&
+    recovery !== null &&
+    !storedTypes.some((type) => recovery.unrecoveredTypes.includes(type))
+  );
+}
+
+/** Whether a handler needs nothing more, and its service has not begun with a relay. */
+export function isAtRest(handler: HandlerState, facts: ProjectFacts): boolean {
+  const service = serviceFacts(facts, handler.service);
+  return service !== null && !hasSender(service) && isProtected(handler, facts);
+}
+
+/** Whether some handlers are rewritten, and none of them waits for a relay. */
+export function isSecondHalfOptional(facts: ProjectFacts): boolean {
+  const rewritten = facts.handlers.filter(({ stage }) => stage === 'dual-publish');
+  return rewritten.length > 0 && rewritten.every((handler) => isAtRest(handler, facts));
+}
+
+/** Whether a service of an earlier release stores events that nothing sends, and that recovery could. */
+export function lacksRecovery(service: ServiceFacts): boolean {
+  const { config, recovery, routes, handlers } = service;
+  return (
+    recovery === null &&
+    !hasSender(service) &&
+    handlers.some(({ stage }) => stage === 'dual-publish') &&
+    routes.some(({ captured }) => captured !== undefined || config.orm === 'doctrine')
+  );
+}
+
+/** Says what becomes of a finding's stored event if its legacy publish fails. It is empty where a relay sends it. */
+export function describeDelivery(finding: Finding, facts: ProjectFacts): readonly string[] {
+  const handler = facts.handlers.find(({ findings }) => findings.includes(finding));
+  const service = serviceFacts(facts, handler?.service ?? '');
+  if (handler === undefined || service === null || hasSender(service)) return [];
+  if (isProtected(handler, facts))
+    return [
+      'If that publish fails or the process dies, recovery sends the event. Nothing more is needed.',
+      SECOND_HALF,
+    ];
+  const remedy = lacksRecovery(service) ? ` '${recoveryCommand(handler.service)}' has the service send it.` : '';
+  return [`If that publish fails or the process dies, the event waits for a relay.${remedy}`];
+}
+
+export function recoveryCommand(service: string): string {
+  return `${invocation} recovery --service ${shellWord(service)}`;
+}
+
+function hasSender({ hasRelay, connectorTypes }: ServiceFacts): boolean {
+  return hasRelay || connectorTypes !== undefined;
+}

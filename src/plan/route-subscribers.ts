@@ -1,0 +1,40 @@
+// Who may get the relay's copy of a message. The gates of `status`, the cut-over and `relay` all go by this rule.
+import type { ServiceConfig } from '../core/config.js';
+import type { Subscriber } from '../core/finding.js';
+import { readRouteFiles, toRouteEntry } from '../generate/code/captured-routes.js';
+import { readCodeFile } from '../generate/code/language.js';
+import { readRoutes, type RouteEntry } from '../generate/code/routes.js';
+import { readSymfonyRoutes, shortName } from '../generate/symfony/whitelist.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { isSubscription, queueBuses } from './subscriptions.js';
+
+/** Returns the routes of a service in either language. */
+export function readServiceRoutes(workspace: Workspace, service: ServiceConfig): readonly RouteEntry[] {
+  if (service.orm === 'doctrine')
+    return readSymfonyRoutes(workspace, service)
+      .filter(({ kind }) => kind === 'message')
+      .map(({ type }) => ({ type, transport: 'messenger', destination: shortName(type), address: null }));
+  return [
+    ...(readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? []),
+    ...readRouteFiles(workspace, service).map(toRouteEntry),
+  ];
+}
+
+/** A subscriber that does not tell its destination may be one of the event's. */
+export function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean {
+  if (subscriber.destination === null) return true;
+  if (route.address === 'routing-key' && queueBuses.includes(subscriber.bus)) return true;
+  const { destination } = subscriber;
+  // A captured message brings its own routing key, so any queue of RabbitMQ may get it.
+  if (route.captured !== undefined && route.transport === 'amqp' && /amqp|rabbit/.test(subscriber.bus)) return true;
+  const allowed = route.captured?.destinations ?? [];
+  if (allowed.some((pattern) => mayOverlap(pattern, destination))) return true;
+  return [route.destination, route.type, ...allowed].some((name) => name !== null && isSubscription(destination, name));
+}
+
+/** Whether a route's destination with `*` and a subscription, which may have wildcards too, can mean the same name. */
+function mayOverlap(pattern: string, subscription: string): boolean {
+  if (!pattern.includes('*')) return false;
+  const [[allowed = ''], [subscribed = '']] = [pattern.split('*'), subscription.split(/[*#>+]/)];
+  return subscribed.startsWith(allowed) || (subscribed !== subscription && allowed.startsWith(subscribed));
+}

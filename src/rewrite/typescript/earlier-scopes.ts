@@ -1,0 +1,118 @@
+/** Hands the routes of the scopes that an earlier release wrote to recovery. */
+import type { Edit } from '../../core/edit.js';
+import type { NewFile } from '../../core/outcome.js';
+import { ts } from '../../core/typescript.js';
+import { findIn } from '../../editing/ast.js';
+import { identifiersIn } from '../../editing/scope.js';
+import { readRouteFiles, type RouteFile } from '../../generate/code/captured-routes.js';
+import { serviceOf } from '../../workspace/services.js';
+import type { CodemodContext } from '../engine/codemod.js';
+import { Verdict } from '../engine/verdict.js';
+import { destinationsOf } from './captured/event-types.js';
+import { ScopeEdits } from './captured/scope-edits.js';
+import { Code } from './trace/code.js';
+import { findDecoratorOptions } from './trace/scope-decorator.js';
+import { describe, fileOf, isPublish, type PublishStep } from './trace/trace.js';
+import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
+import { planRecovery, type RouteToRecover } from './recovery/plan-recovery.js';
+import { clientName } from './recovery/ways.js';
+
+type Route = RouteToRecover['route'] & { readonly file: string; readonly destinations: readonly string[] };
+
+export interface RecoveredScopes {
+  readonly edits: readonly Edit[];
+  readonly newFiles: readonly NewFile[];
+  readonly notes: readonly string[];
+  /** Why the edits must not be written. */
+  readonly reasons: Verdict['reasons'];
+}
+
+/** The workspace of `context` has the files of recovery already. */
+export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
+  const { workspace, service, services } = context;
+  const code = new Code(context);
+  const verdict = new Verdict(context.answers);
+  const edits = new ScopeEdits(code, verdict);
+  const routes = readRouteFiles(workspace, service).flatMap((each) => toRoute(each, code));
+  const texts = new Map<string, string>();
+  const scopes = findScopes(workspace).filter((scope) => serviceOf(services, fileOf(scope))?.name === service.name);
+  for (const scope of scopes) {
+    const listed = routes.filter(({ name }) => namesIn(scope).includes(name));
+    for (const work of listed.length === 0 ? [] : workOf(scope)) {
+      const steps = traceScope(work, code);
+      const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
+      for (const step of publishes.filter((each) => !isNoted(each)))
+        verdict.notes.add(
+          `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
+        );
+      for (const route of listed) {
+        const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
+        if (own.length === 0 || !own.every(isNoted)) continue;
+        const file = { file: route.file, content: texts.get(route.file) ?? workspace.read(route.file) ?? '' };
+        texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }));
+      }
+    }
+  }
+  const ofRoutes = [...texts].flatMap(([file, text]): Edit[] => {
+    const before = workspace.read(file) ?? '';
+    return text === before ? [] : [{ file, start: 0, end: before.length, text }];
+  });
+  return {
+    edits: [...edits.finish(), ...ofRoutes],
+    newFiles: edits.supportFiles(),
+    notes: [...verdict.notes],
+    reasons: verdict.reasons,
+  };
+}
+
+/** Returns the names in a scope's options. Its routes are among them. */
+function namesIn(scope: ts.Node): readonly string[] {
+  const options = ts.isCallExpression(scope)
+    ? scope.arguments.filter(ts.isObjectLiteralExpression)
+    : [findDecoratorOptions(scope) ?? []].flat();
+  return options.flatMap(identifiersIn).map(({ text }) => text);
+}
+
+function isNoted({ node, call }: PublishStep): boolean {
+  return node === call || /\bnotesSend: true\b/.test(node.arguments[1]?.getText() ?? '');
+}
+
+/** Returns none if the source does not show which client's route a publish takes: recovery must not get the wrong client. */
+function routesOf(code: Code, step: PublishStep, listed: readonly Route[]): readonly Route[] {
+  const isOfOneClient = (routes: readonly Route[]): boolean => new Set(routes.map(clientName)).size === 1;
+  const ofTransport = listed.filter(({ transport }) => transport === step.bus.transport);
+  const destinations = destinationsOf(code, step);
+  const named = ofTransport.filter((route) => route.destinations.some((each) => destinations.includes(each)));
+  return [named, ofTransport].find(isOfOneClient) ?? [];
+}
+
+/** Reads back what `renderRouteFile` wrote. */
+function toRoute({ file, name, type, transport, connection, destinations }: RouteFile, { project }: Code): Route[] {
+  const source = project.source(file);
+  const declaration =
+    source && findIn(source, (node) => ts.isVariableDeclaration(node) && node.name.getText() === name);
+  if (!declaration || type === null || transport === null) return [];
+  const [client, findClient] = ['client', 'findClient'].map((field) => valueOf(declaration, field));
+  return [
+    {
+      file,
+      name,
+      type,
+      transport,
+      destinations: destinations.map((each) => each ?? '*'),
+      ...(connection === undefined ? {} : { connection }),
+      ...(client === undefined ? {} : { client: { text: client } }),
+      ...(findClient === undefined ? {} : { findClient: { text: findClient, imports: [] } }),
+    },
+  ];
+}
+
+/** Returns the text of a field's value, or of what its getter or function returns. */
+function valueOf(route: ts.Node, field: string): string | undefined {
+  const member = findIn(route, (node) => ts.isObjectLiteralElement(node) && node.name?.getText() === field);
+  if (member === undefined) return undefined;
+  if (ts.isPropertyAssignment(member))
+    return (ts.isArrowFunction(member.initializer) ? member.initializer.body : member.initializer).getText();
+  const returned = findIn(member, ts.isReturnStatement);
+  return returned !== undefined && ts.isReturnStatement(returned) ? returned.expression?.getText() : field;
+}

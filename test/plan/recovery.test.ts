@@ -1,0 +1,91 @@
+import { describe, expect, test } from 'vitest';
+import { relayGate } from '../../src/cli/relay/gate.js';
+import { handlerSections } from '../../src/cli/rewrite/sections.js';
+import type { Subscriber } from '../../src/core/finding.js';
+import type { ProjectFacts } from '../../src/plan/facts.js';
+import { gateFor } from '../../src/plan/gates.js';
+import { nextSteps } from '../../src/plan/next.js';
+import { isProtected } from '../../src/plan/recovery.js';
+import { facts, finding, migrated, progressOf, service, subscriber } from './handlers.js';
+
+const placed = finding({ name: 'Orders.place', stage: 'dual-publish' });
+
+function project({
+  options = "relay: 'none'" as string | null,
+  isRecovered = true,
+  destination = 'order.placed',
+  subscribers = [] as Subscriber[],
+} = {}): ProjectFacts {
+  const route = `export const placed = { type: 'order.placed', transport: 'nest', destinations: ['${destination}'] };\n`;
+  return facts({
+    service: { ...service, runtime: 'src/outbox/runtime' },
+    files: {
+      ...migrated,
+      'src/outbox/routes/order-placed.ts': `${route}${isRecovered ? 'recoverRoute(placed, {});\n' : ''}`,
+      ...(options === null
+        ? {}
+        : {
+            'src/outbox/index.ts':
+              "export { withOutbox } from './runtime/scope';\nexport { recoverOnce } from './recovery';\n",
+            'src/outbox/recovery.ts': `export const recoverOnce = startRecovery({ ${options} });\n`,
+          }),
+    },
+    result: {
+      findings: [placed],
+      subscribers,
+      stored: [{ type: 'order.placed', file: 'src/orders.ts', line: 1, callers: [placed.handler.span] }],
+    },
+  });
+}
+
+const unmet = (all: ProjectFacts): string[] =>
+  all.handlers.flatMap((handler) => gateFor('outbox-only', handler, all).map(({ code }) => code));
+const steps = (all: ProjectFacts): string[] =>
+  nextSteps({ ...progressOf({}), facts: all }).map(({ id, targets }) => `${id}${targets[0].isOptional ? '?' : ''}`);
+
+describe('a handler at dual-publish', () => {
+  test.each([
+    ['with recovery from the start', {}, true, ['no-relay'], ['relay?']],
+    [
+      'with recovery added later',
+      { options: "relay: 'none', needsCutOver: true" },
+      true,
+      ['no-cut-over', 'no-relay'],
+      ['cut-over?'],
+    ],
+    ['whose route is not recovered', { isRecovered: false }, false, ['no-cut-over', 'no-relay'], ['cut-over']],
+    ['without recovery', { options: null }, false, ['no-cut-over', 'no-relay'], ['recovery', 'cut-over']],
+    ['with the relay inside', { options: "relay: 'inside'" }, true, ['no-figures'], ['relay-stable']],
+    [
+      'whose route the relay inside cannot send',
+      { options: "relay: 'inside'", isRecovered: false },
+      false,
+      ['no-figures', 'missing-route'],
+      ['relay-stable'],
+    ],
+  ])('%s', (_, given, isSafe, reasons, next) => {
+    const all = project(given);
+    expect(all.handlers.map((handler) => isProtected(handler, all))).toEqual([isSafe]);
+    expect(unmet(all)).toEqual(reasons);
+    expect(steps(all)).toEqual(next);
+  });
+});
+
+test('status and relay agree on a subscriber that only a wide route reaches', () => {
+  const all = project({ destination: '*', subscribers: [subscriber('Mails.onPaid', 'order.paid')] });
+  expect(relayGate(all.services[0]!.routes, all.subscribers)).toMatchObject([{ code: 'subscriber-without-inbox' }]);
+  expect(unmet(all)).toContain('subscriber-without-inbox');
+  expect(steps(all)).toEqual(['inbox-table?']);
+});
+
+test('a forced outbox-only names the subscribers that would process a duplicate', () => {
+  const sections = handlerSections(
+    {
+      ...{ name: 'Orders.place', findings: [placed], to: 'outbox-only', service: 'orders', table: undefined },
+      ...{ subscribers: [subscriber('Mails.onPlaced', 'order.placed')], force: 'urgent', hasRelay: true },
+    },
+    { changes: [], reasons: [], codemod: null, followUps: [], typesChecked: false },
+    (text) => text,
+  );
+  expect(sections.at(-1)?.lines[0]).toMatch(/Without an inbox, these process both: Mails\.onPlaced\.$/);
+});
