@@ -58,7 +58,7 @@ export interface Progress {
 /** Said where no command is next. */
 export const noStep = `No automatic step is left: the rest needs a change by hand or waits for a gate. For both, see: ${invocation} plan`;
 
-export const PROTECTED = `Recovery protects every rewritten handler, and nothing more is needed. ${SECOND_HALF}`;
+export const PROTECTED = `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
 
 const secondHalf: readonly StepId[] = ['inbox-table', 'inbox', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
 

@@ -102,7 +102,7 @@ function refused(reasons: readonly Reason[]): ChangeOutcome {
 function print(
   { out }: CommandContext,
   options: RelayOptions,
-  { outcome, service, passed, warnings }: Omit<RelayResult, 'steps' | 'hasModule'>,
+  { outcome, service, passed, warnings }: Omit<RelayResult, 'steps' | 'hasModule' | 'needsCutOver'>,
 ): void {
   if (options.format === 'json')
     return out.print(

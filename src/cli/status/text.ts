@@ -60,6 +60,8 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ({ subscriber }) => subscriber.inbox && service.subscribers.includes(subscriber),
   );
   const blind = new Set(idless.map(({ subscriber }) => subscriber));
+  // Whether it will need a cut-over shows only after its set-up.
+  const isUntouched = !service.outbox.hasCode && service.handlers.every(({ stage }) => stage === 'legacy');
   return [
     ...(service.handlers.length === 0
       ? []
@@ -70,7 +72,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
             ? []
             : [line('connector', connectorText(connectorProblem(facts, name)))]),
         ]),
-    ...(service.handlers.length === 0 || hasOnlyConnector(service)
+    ...(service.handlers.length === 0 || hasOnlyConnector(service) || isUntouched
       ? []
       : [
           line('relay', relayText(service)),
