@@ -71,10 +71,7 @@ async function addRecovery(
   const notes = [
     NOTICE,
     ...plan.notes,
-    ...left.map(
-      (type) =>
-        `Recovery cannot send '${type}', which still needs a relay. A rewrite in the default form, done again, would be recovered.`,
-    ),
+    ...left.map((type) => `Recovery cannot send '${type}', which still needs a relay.`),
   ];
   const changes = await withExemptions(context, [
     ...plan.changes,

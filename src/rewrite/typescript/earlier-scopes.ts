@@ -36,21 +36,22 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   const routes = readRouteFiles(workspace, service).flatMap((each) => toRoute(each, code));
   const texts = new Map<string, string>();
   const scopes = findScopes(workspace).filter((scope) => serviceOf(services, fileOf(scope))?.name === service.name);
-  for (const scope of scopes) {
+  const works = scopes.flatMap((scope) => {
     const listed = routes.filter(({ name }) => namesIn(scope).includes(name));
-    for (const work of listed.length === 0 ? [] : workOf(scope)) {
-      const steps = traceScope(work, code);
-      const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
-      for (const step of publishes.filter((each) => !isNoted(each)))
-        verdict.notes.add(
-          `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
-        );
-      for (const route of listed) {
-        const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
-        if (own.length === 0 || !own.every(isNoted)) continue;
-        const file = { file: route.file, content: texts.get(route.file) ?? workspace.read(route.file) ?? '' };
-        texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }));
-      }
+    return listed.length === 0 ? [] : workOf(scope).map((work) => ({ work, listed }));
+  });
+  for (const { work, listed } of works) {
+    const steps = traceScope(work, code);
+    const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
+    for (const step of publishes.filter((each) => !isNoted(each)))
+      verdict.notes.add(
+        `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
+      );
+    for (const route of listed) {
+      const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
+      if (own.length === 0 || !own.every(isNoted)) continue;
+      const file = { file: route.file, content: texts.get(route.file) ?? workspace.read(route.file) ?? '' };
+      texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }));
     }
   }
   const ofRoutes = [...texts].flatMap(([file, text]): Edit[] => {
