@@ -21,7 +21,7 @@ final class RecoveryMode
         return self::isPresent() && 'relay' !== RecoverySettings::MODE;
     }
 
-    /** Whether a relay would find rows from before recovery, which subscribers may have got before they had an inbox. */
+    /** Whether a relay would find rows from before recovery, which were sent before there were inboxes. */
     public static function needsCutOver(): bool
     {
         $flag = RecoverySettings::class . '::NEEDS_CUT_OVER';
