@@ -1,10 +1,13 @@
 import { NatsHeaders } from '../../buses/nats-headers.js';
-import { hasMethod } from '../../driver-types.js';
+import { hasMethod, propertyOf } from '../../driver-types.js';
 import { bytesOf, headersOf, optionsOf } from '../../relay/captured.js';
+import { publishToStream } from '../../relay/nats-captured.js';
 import type { Resender } from '../types.js';
 
+type Connection = Parameters<typeof publishToStream>[0];
+
 interface Client {
-  publish(subject: string, data: Buffer, options: object): unknown;
+  publish(subject: string, data: Buffer, options: object): Promise<{ readonly stream: string }>;
   flush?(): Promise<void>;
 }
 
@@ -16,7 +19,10 @@ export const natsResender: Resender = {
     const options: Record<string, unknown> = { ...optionsOf(delivery) };
     delete options['jetStream'];
     if (delivery.headers !== undefined) options['headers'] = new NatsHeaders(headersOf(delivery), null);
-    await client.publish(delivery.destination, bytesOf(message), options);
-    await client.flush?.();
+    const publish = (changes: object): ReturnType<Client['publish']> =>
+      client.publish(delivery.destination, bytesOf(message), { ...options, ...changes });
+    if (client.flush === undefined) return publishToStream(propertyOf(client, 'nc') as Connection, message, publish);
+    await publish({});
+    return client.flush();
   },
 };
