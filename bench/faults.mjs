@@ -119,7 +119,8 @@ function named(name) {
 }
 
 try {
-  const proving = prove();
+  // Recovery's rows have no such proof: their column of recovered events shows what would be lost.
+  const proving = options.point?.startsWith('recovery') ? null : prove();
   if (!options.quick) await proving;
   const all = Array.from({ length: runs }, (_, run) => run);
   if (options.quick) await Promise.all(all.map(breakOne));

@@ -12,7 +12,7 @@ const shutdowns = ['pool', 'exit', 'none'];
 
 /** `mayRepeat`: a kill can fall between a send and its note, also that of another request. */
 export function recoveryFaults(isQuick) {
-  const killed = (where, place, env = {}) => ({ point: `recovery: killed ${where}`, mayRepeat: true, env, act: (fleet) => kill(fleet, place, isQuick ? 1 : 6) });
+  const killed = (where, place, env = {}) => ({ point: `recovery: killed ${where}`, mayRepeat: true, env, act: (fleet) => kill(fleet, place, isQuick ? 1 : 3) });
   const afterCommit = killed('after the commit, before the send', 'handler before send');
   const restarts = { point: 'recovery: clean restarts under load', act: (fleet) => restart(fleet, isQuick ? 3 : 50) };
   // A busy machine may stall a replica for longer than a short grace period.

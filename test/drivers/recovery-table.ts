@@ -57,6 +57,7 @@ export function describeRecovery(stack, engine, server) {
     beforeAll(async () => {
       runtime = joined(placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.hasOldTypeorm));
       database = await createDatabase(engine, server.url);
+      start({ relay: 'none' });
       queries = await stack.connect(runtime, database);
       // The test's own clock decides when a row is due, however slow the machine is.
       vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '3600000');

@@ -19,8 +19,9 @@ type Transact = (
 
 const batchSize = 500;
 /** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
-const busy = { sends: 50, gatherMs: 100 };
+const busy = { sends: 50, gatherMs: 100, gatherToCloseMs: 10 };
 const warningPauseMs = 60_000;
+const patienceMs = 2_000;
 
 /** The ids that wait, for each database whose notes are being written. */
 const queues = new Map<object, string[]>();
@@ -67,7 +68,9 @@ export function hasNotes(): boolean {
  * A process that is stopping may exit as soon as its request has ended, so there it waits until they are written.
  */
 export function yieldToNotes(): Promise<void> {
-  return recovery.isStopping ? flushSendNotes() : new Promise((resolve) => process.nextTick(resolve));
+  if (!recovery.isStopping) return new Promise((resolve) => process.nextTick(resolve));
+  // The caller may itself hold the last connection of the pool.
+  return Promise.race([flushSendNotes(), new Promise<void>((resolve) => setTimeout(resolve, patienceMs).unref())]);
 }
 
 async function write(database: object, queue: string[], transact: Transact, mayGather: boolean): Promise<void> {
@@ -107,7 +110,8 @@ function pause(): Promise<void> {
       resolve();
     };
     pauses.add(resume);
-    setTimeout(resume, busy.gatherMs);
+    // Without an inbox, a crash turns each note that waits into a duplicate.
+    setTimeout(resume, recovery.hooks?.closeRows ? busy.gatherToCloseMs : busy.gatherMs);
   });
 }
 

@@ -12,8 +12,15 @@ export function findHandmadeOutboxes(analysis: Analysis, { workspace, config }: 
   const folders = outboxFolders(workspace, config)
     .filter((outbox) => workspace.read(generatedFile({ outbox })) !== null)
     .flatMap((outbox) => [outbox, recordedRuntime(workspace, outbox)?.runtime ?? outbox]);
-  return findOutboxes(analysis, workspace).filter(
-    ({ inserts, relays, guards }) =>
-      ![...inserts, ...relays, ...guards].some(({ file }) => folders.some((folder) => isInFolder(file, folder))),
-  );
+  const isGenerated = ({ role, name, inserts, relays, guards }: OutboxSeen): boolean => {
+    const uses = [...inserts, ...relays, ...guards];
+    // The run time does not use the model that set-up adds to a schema.
+    if (uses.length === 0) return folders.length > 0 && bare(name) === bare(config.tables[role]);
+    return uses.some(({ file }) => folders.some((folder) => isInFolder(file, folder)));
+  };
+  return findOutboxes(analysis, workspace).filter((outbox) => !isGenerated(outbox));
+}
+
+function bare(name: string): string {
+  return name.replace(/[\W_]/g, '').toLowerCase();
 }

@@ -1,6 +1,7 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { inTrace } from '../scope-trace.js';
 import { bindToScope, outside } from '../scope.js';
+import { recovery } from '../under-way.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { settleBefore } from './closing.js';
 import { sendBatch, takesBatches } from './pg-batch.js';
@@ -21,6 +22,8 @@ type Callback = (error: unknown, client?: Raw, release?: (error?: unknown) => vo
 interface DriverPool {
   connect(callback?: Callback): Promise<Raw> | undefined;
   emit?(event: string, ...args: unknown[]): unknown;
+  on?(event: string, listener: (error: unknown) => void): unknown;
+  listenerCount?(event: string): number;
 }
 
 export const client: Client<Raw> = {
@@ -84,6 +87,11 @@ function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[])
   return query;
 }
 
+/** Recovery keeps a connection open in an idle service. Without a listener, a restart of the database would then end the process. */
+function onIdleError(pool: DriverPool, error: unknown): void {
+  if (pool.listenerCount?.('error') === 1) console.warn(`outbox: an idle connection was lost. ${String(error)}`);
+}
+
 /** Joins a Pool of node-postgres. Its `query` goes through `connect`. */
 export function joinDriverPool(given: unknown): void {
   const target = given as DriverPool;
@@ -103,6 +111,7 @@ export function joinDriverPool(given: unknown): void {
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });
   settleBefore(target, 'end', pool);
+  if (recovery.hooks !== null) target.on?.('error', (error) => onIdleError(target, error));
   methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
