@@ -82,8 +82,11 @@ module.exports = { place, Order };
       await run(`rewrite place --to dual-publish --write ${questions.map(({ id }) => `--answer ${id}=yes`).join(' ')}`);
       await inService('await place(1)');
       const closed = await run('rewrite place --to outbox-only --write', 1);
-      expect(closed.reasons.map(({ code }) => code)).toEqual(['no-cut-over', 'no-relay', 'gate-not-met']);
+      expect(closed.reasons.map(({ code }) => code)).toEqual(['no-relay', 'gate-not-met']);
 
+      // A row from before recovery is still pending.
+      const old = { status: 'pending', sent_at: null, last_error: 'legacy publish: sent' };
+      await database.collection('outbox').updateMany({}, { $set: old });
       const { instant, rows } = await run('ops cut-over --write');
       expect(rows).toBe(1);
       await run('relay --with leader --write');
@@ -157,6 +160,8 @@ module.exports = { place, Order };
       expect((await run('ops parity --type order.paid')).types).toMatchObject([
         { stored: 1, consumers: [{ twice: 1 }] },
       ]);
+      const note = 'legacy publish: not confirmed';
+      await database.collection('outbox').updateOne({ _id: failed }, { $set: { last_error: `${note}; refused` } });
       expect(await run(`ops retry ${failed} ${old} --write`, 1)).toMatchObject({ rows: 1, unknownIds: [old] });
       for (const write of ['', ' --write']) {
         expect((await run(`ops purge --days 10${write}`)).rows).toBe(1);
@@ -167,7 +172,7 @@ module.exports = { place, Order };
         .find({ message_type: 'order.paid' })
         .sort({ occurred_at: 1 })
         .toArray();
-      expect(left).toMatchObject([{ _id: failed, status: 'pending', attempts: 0 }, { _id: fresh }]);
+      expect(left).toMatchObject([{ _id: failed, status: 'pending', attempts: 0, last_error: note }, { _id: fresh }]);
       expect(await database.collection('inbox').distinct('event_id')).toEqual([fresh]);
     });
 

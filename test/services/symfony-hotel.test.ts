@@ -139,7 +139,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     await deploy();
     for (const handler of handlers) await rewrite('rewrite', handler, '--to', 'dual-publish');
     expect(await handlersAt('dual-publish')).toEqual(handlers);
-    expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-cut-over', 'no-relay', 'subscriber-without-inbox']);
+    expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-relay', 'subscriber-without-inbox']);
 
     // Without an inbox or a further process, the worker delivers the event of a killed request, and repeats no other.
     await app.deploy();
