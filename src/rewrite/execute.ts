@@ -13,6 +13,7 @@ import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { fallbacksOf, findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { provePhp } from './php/verify.js';
 import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
+import { withLessRecovery } from './typescript/recovery/plan-recovery.js';
 import { prove } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
@@ -73,9 +74,10 @@ async function prepareInAnyForm(
   wishes: RewriteWishes,
 ): Promise<Prepared> {
   const context = contextFor(input, findings[0].handler.file, wishes);
-  const attempt = (tried: CodemodContext): Promise<Prepared> =>
-    prepare(input, {
-      planned: planRewrite(findings, to, tried),
+  const attempt = async (tried: CodemodContext): Promise<Prepared> => {
+    const planned = planRewrite(findings, to, tried);
+    const first = await prepare(input, {
+      planned,
       subject: findings[0].handler,
       service: context.service,
       promised: { kind: 'handler', findings, stage: to },
@@ -87,6 +89,10 @@ async function prepareInAnyForm(
           contextFor({ ...input, analysis, workspace }, findings[0].handler.file, wishes),
         ),
     });
+    const simpler = first.reasons.length === 0 ? null : withLessRecovery(planned.result, tried);
+    const second = simpler === null ? first : await attempt(simpler);
+    return second.reasons.length === 0 ? second : first;
+  };
   const prepared = await attempt(context);
   const failsTypes = prepared.reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
   if (!failsTypes || prepared.codemod === dualPublishScope.id) return prepared;

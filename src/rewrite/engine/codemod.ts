@@ -27,6 +27,8 @@ export interface CodemodContext {
   readonly idempotent: string | null;
   /** Whether a Symfony handler's messages leave as integration events. */
   readonly integrationEvent?: boolean;
+  /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */
+  readonly recovery?: 'no-client' | 'none';
   readonly tables: TablesConfig;
   /** Answers to questions, by their ids. */
   readonly answers: Readonly<Record<string, string>>;

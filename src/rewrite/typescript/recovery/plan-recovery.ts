@@ -1,7 +1,9 @@
 /** Hands the routes of a rewrite to recovery, and offers it their clients. */
-import type { NewFile } from '../../../core/outcome.js';
+import type { CodemodResult, NewFile } from '../../../core/outcome.js';
 import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../generate/code/recovery.js';
 import type { NewRoute } from '../../../generate/code/route-file.js';
+import type { CodemodContext } from '../../engine/codemod.js';
+import { INTERNAL_ERROR } from '../../engine/internal-error.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 import { findHome, mayBeMadeLate, writeOffer, type RecoveryEdits } from './offer.js';
@@ -27,9 +29,16 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
     verdict.notes.add(
       `${describe(mute.call)} does not report whether its send succeeded, so recovery never sends its events. They are protected once a relay runs.`,
     );
+  if (code.context.recovery === 'none') {
+    if (!isRecovered(file.content))
+      verdict.notes.add(
+        `The code for recovery does not pass the checks here, so '${route.type}' is protected only once a relay runs.`,
+      );
+    return file.content;
+  }
   const hasPublisher = /^ +publisher:/m.test(file.content);
-  const own =
-    hasPublisher || publishes.every((step) => !reportsSend(step)) ? null : offerClients(state, route, publishes);
+  const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
+  const own = isOffered ? offerClients(state, route, publishes) : null;
   if (isRecovered(file.content)) return file.content;
   const way = own ?? (mute === undefined ? fallBack(state, route, first, file.file) : null);
   if (way === null) return file.content;
@@ -37,6 +46,17 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
   edits.needTemplates(templates);
   return content;
+}
+
+/** Returns the context to plan with after a rewrite has failed, or null if recovery cannot be the cause. */
+export function withLessRecovery(failed: CodemodResult, context: CodemodContext): CodemodContext | null {
+  const isBug = failed.kind === 'skip' && failed.reason.code === INTERNAL_ERROR;
+  const { edits = [], newFiles = [] } = failed.kind === 'edits' ? failed : {};
+  const written = edits.map(({ text }) => text);
+  if (context.recovery === undefined && (isBug || written.some((text) => text.includes('recoverWith('))))
+    return { ...context, recovery: 'no-client' };
+  const addsRoute = [...written, ...newFiles.map(({ content }) => content)].some(isRecovered);
+  return context.recovery !== 'none' && (isBug || addsRoute) ? { ...context, recovery: 'none' } : null;
 }
 
 /** A Producer of node-rdkafka only queues a message. A HighLevelProducer calls back. */

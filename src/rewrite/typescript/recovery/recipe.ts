@@ -32,7 +32,7 @@ interface Site {
 }
 
 interface Slice {
-  /** Declarations of parameters whose value is constant. */
+  /** Declarations of parameters whose value is constant, and of recovery's copy of a client. */
   readonly constants: readonly string[];
   readonly before: readonly ts.Statement[];
   readonly after: readonly ts.Statement[];
@@ -57,12 +57,27 @@ export function findRecipe(code: Code, steps: readonly Step[], step: PublishStep
   const search = { code, steps, step };
   const recipe = climb(search, { frame: step.frame, call: step.call, values: [client] }, ([text = '']) => ({
     before: [],
-    client: isFunction ? `{ ${text === step.method ? text : `${step.method}: ${text}`} }` : text,
+    client: isFunction
+      ? `{ ${text === step.method ? text : `${step.method}: ${text}`} }`
+      : withOptionalOwner(text, client, step.frame),
     after: [],
   }));
   const isMissed = (each: Step): boolean => connects(each) && !recipe?.nodes.some((node) => leadsTo(node, each));
   // Nest's clients connect by themselves.
   return step.bus.needsToken !== true && steps.slice(0, steps.indexOf(step)).some(isMissed) ? null : recipe;
+}
+
+/** After `if (!this.bus) return`, the source may write `this.bus.channel`. Recovery has no such guard. */
+function withOptionalOwner(text: string, client: ts.Expression, { fn }: Frame): string {
+  if (!ts.isPropertyAccessExpression(client) || isThis(client.expression)) return text;
+  const owner = client.expression.getText();
+  const isTest = (node: ts.Node): node is ts.IfStatement =>
+    ts.isIfStatement(node) &&
+    node.expression
+      .getText()
+      .split(/[^\w$.]+/)
+      .includes(owner);
+  return findIn(fn, isTest) === undefined ? text : text.replace(/(?<![?!])(\.[\w$]+)$/, '?$1');
 }
 
 type Body = Pick<Recipe, 'before' | 'client' | 'after'>;
@@ -131,13 +146,28 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
     if (isSetUp && isComplete(statement) && !isNarrowed) kept.add(statement);
     else isNarrowed ||= isGuard;
   }
-  const after = later.filter(
-    (each) => isUpkeep(search, frame, each) && callNames(each).some((name) => CLOSES.test(name)),
+  // The trace of a handler may end at its publish, so the receiver of a call counts too.
+  const closesClient = ({ expression }: ts.CallExpression): boolean =>
+    ts.isPropertyAccessExpression(expression) &&
+    CLOSES.test(expression.name.text) &&
+    [...values, ...[...needed].flatMap((each) => (ts.isParameter(each) ? [] : each.name))].some(
+      (each) => each.getText() === unwrap(expression.expression).getText(),
+    );
+  const closers = later.filter(
+    (each) =>
+      callsIn(each).some(closesClient) ||
+      (isUpkeep(search, frame, each) && callNames(each).some((name) => CLOSES.test(name))),
   );
+  // A request may be using a client that this function has not made. Nest closes its clients at shutdown.
+  const shared = closers.filter((each) => !localsIn(each, frame).some(isMadeHere));
+  const isOfNest = search.step.bus.needsToken === true;
+  const after = closers.filter((each) => !isOfNest || !shared.includes(each));
+  const copy = shared.length === 0 || isOfNest ? [] : copyClient(search, { frame, call, values }, [...kept, ...after]);
+  if (copy === null) return null;
   const onlyCloses = (each: ts.Statement): boolean =>
     isComplete(each) && callNames(each).every((name) => CLOSES.test(name) || HARMLESS.test(name));
   if (!after.every(onlyCloses)) return null;
-  const constants: string[] = [];
+  const constants = [...copy];
   const parameters: ts.ParameterDeclaration[] = [];
   for (const local of needed) {
     if ([...kept].some((statement) => isInside(local, statement))) continue;
@@ -148,6 +178,31 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
     else constants.push(`const ${local.name.text} = ${quoted(style, value)}${style.semicolon}`);
   }
   return { constants, parameters, before: earlier.filter((each) => kept.has(each)), after };
+}
+
+function isMadeHere(local: ts.Node): boolean {
+  if (ts.isParameter(local)) return false;
+  const { initializer } = ts.findAncestor(local, ts.isVariableDeclaration) ?? {};
+  const value = initializer && unwrap(initializer);
+  if (value === undefined || ts.isIdentifier(value)) return value === undefined || value.text === 'undefined';
+  return !ts.isPropertyAccessExpression(value) && !isThis(value);
+}
+
+/** Repeats a module's `const producer = kafka.producer()`. Returns null if a statement would still reach the module's own. */
+function copyClient(search: Search, { frame, values }: Site, statements: readonly ts.Statement[]): string[] | null {
+  const [client] = values;
+  if (frame !== search.step.frame || client === undefined || !ts.isIdentifier(client)) return null;
+  const variable = findVariable(client, client.text);
+  if (variable === null || !ts.isVariableDeclaration(variable) || !ts.isSourceFile(variable.parent.parent.parent))
+    return null;
+  const made = variable.initializer && unwrap(variable.initializer);
+  if (made === undefined || (variable.parent.flags & ts.NodeFlags.Const) === 0) return null;
+  const isNew =
+    ts.isCallExpression(made) && /(?:\.producer|\bcreateClient|\.duplicate)$/.test(made.expression.getText());
+  const isOnClient = (call: ts.CallExpression): boolean =>
+    isLogging(call) || call.expression.getText().startsWith(`${client.text}.`);
+  if (!isNew || !statements.flatMap((each) => callsIn(each)).every(isOnClient)) return null;
+  return [`const ${client.text} = ${textOf(made)}${styleOf(made.getSourceFile().text, 80).semicolon}`];
 }
 
 /** Returns the statements that run before a call in its function, and those that follow it. */
@@ -256,13 +311,25 @@ function substitute(root: ts.Node, names: ReadonlyMap<ts.Node, string>, owner: s
     if (!isThis(node) || owner === undefined || owner === 'this') return;
     const { parent } = node;
     const isMember = node !== root && ts.isPropertyAccessExpression(parent);
+    if (isMember && mayBeHiddenByType(parent) && !owner.startsWith('new '))
+      replace(parent, `Reflect.get(${owner}, '${parent.name.text}')`);
     // TypeScript lets brackets reach a private member.
-    if (isMember && !isPublic(parent)) replace(parent, `${asOperand(owner, node)}['${parent.name.text}']`);
+    else if (isMember && !isPublic(parent)) replace(parent, `${asOperand(owner, node)}['${parent.name.text}']`);
     else replace(node, asOperand(owner, node));
   };
   visit(root);
   walk(root, visit);
   return textOf(root, applyEdits(root.getText(), edits));
+}
+
+/** The caller may know the object only by an interface, which lacks a field that is read here. */
+function mayBeHiddenByType(member: ts.PropertyAccessExpression): boolean {
+  const { parent } = member;
+  const isRead = ts.isCallExpression(parent)
+    ? parent.expression !== member
+    : !ts.isBinaryExpression(parent) || parent.left !== member;
+  const clauses = ts.findAncestor(member, ts.isClassLike)?.heritageClauses ?? [];
+  return isRead && clauses.some(({ token }) => token === ts.SyntaxKind.ImplementsKeyword);
 }
 
 function isPublic(member: ts.PropertyAccessExpression): boolean {

@@ -1,0 +1,93 @@
+import { execFile } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+import { project, save, script } from './publish-kit.js';
+
+const head = "const { Kafka } = require('kafkajs');\nconst kafka = new Kafka({ brokers: [] });";
+const send = (producer: string): string => `await ${producer}.send({ topic: 'lent', messages: [{ value: 'a' }] });`;
+
+function linkModules(cwd: string): void {
+  symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(cwd, 'node_modules'));
+}
+
+/** Loads the service, runs what it has offered to recovery, and returns what happens to the numbered producers. */
+async function runOffers(cwd: string): Promise<string> {
+  linkModules(cwd);
+  const main = `let count = 0;
+require('kafkajs').Kafka.prototype.producer = () => {
+  const id = ++count;
+  return { id, connect: () => console.log('connect', id), disconnect: () => console.log('disconnect', id) };
+};
+require('./src/loans');
+for (const open of globalThis[Symbol.for('outboxify.clients.v1')].get('kafka') ?? [])
+  open((client) => console.log('send', client?.id));`;
+  return (await promisify(execFile)(process.execPath, ['-e', main], { cwd })).stdout.trim().replaceAll('\n', ', ');
+}
+
+it('makes a producer of its own, where each request connects and disconnects a shared one', async () => {
+  const lend = `await producer.connect();\n  ${send('producer')}\n  await producer.disconnect();`;
+  const { cwd, agree } = await project(script(`${head}\nconst producer = kafka.producer();`, { lend }), ['kafkajs']);
+  await agree('lend');
+  expect(await runOffers(cwd)).toBe('connect 2, send 2, disconnect 2');
+});
+
+it('never disconnects a shared producer that it cannot make again', async () => {
+  const shared = `${head}\nconst bus = { producer: kafka.producer() };`;
+  const lend = `await bus.producer.connect();\n  ${send('bus.producer')}\n  await bus.producer.disconnect();`;
+  const { cwd, agree } = await project(script(shared, { lend }), ['kafkajs']);
+  expect(await agree('lend')).toContain('so it opens a connection of its own');
+  expect(await runOffers(cwd)).toBe('');
+});
+
+/** `rewrite` checks the types of these, and offers no client if that fails. */
+it.each([
+  [
+    'a client behind an interface',
+    `interface Teller { tell(): Promise<void> }
+class KafkaTeller implements Teller {
+  private readonly producer = kafka.producer();
+  async tell() { ${send('this.producer')} }
+}
+function getTeller(): Teller { return new KafkaTeller(); }`,
+    'const teller = getTeller();\n  await teller.tell();',
+    true,
+  ],
+  [
+    'a client whose owner may be missing',
+    `class Bus { producer = kafka.producer(); }
+let bus: Bus | undefined;
+export function start() { bus = new Bus(); }`,
+    `if (bus) ${send('bus.producer')}`,
+    true,
+  ],
+  [
+    'a client that only a narrowed type has',
+    'const bus = process.env.OFF ? { isOn: false as const } : { isOn: true as const, own: { producer: kafka.producer() } };',
+    `if (bus.isOn) ${send('bus.own.producer')}`,
+    false,
+  ],
+])('rewrites a handler with %s', async (_, declarations, publish, isOffered) => {
+  const { cwd, agree, read } = await project(
+    {
+      'tsconfig.json': '{ "compilerOptions": { "strict": true, "skipLibCheck": true, "esModuleInterop": true } }',
+      'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+      'src/loans.ts': `import { Kafka } from 'kafkajs';
+import { db } from './db';
+const kafka = new Kafka({ brokers: [] });
+${declarations}
+export async function lend(id: number) {
+  ${save}
+  ${publish}
+}
+`,
+    },
+    ['kafkajs', 'typescript'],
+  );
+  linkModules(cwd);
+  const output = await agree('lend');
+  expect(JSON.parse(output).outcome, output).toBe('written');
+  expect(output.includes('so it opens a connection of its own'), output).toBe(!isOffered);
+  expect(read('src/loans.ts').includes('recoverWith(')).toBe(isOffered);
+});
