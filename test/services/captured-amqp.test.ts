@@ -8,6 +8,8 @@ import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
 import { golevelupBus } from '../../packages/runtime/src/buses/golevelup.js';
 import { nestBus } from '../../packages/runtime/src/buses/nest.js';
 import { capture } from '../../packages/runtime/src/capture.js';
+import { amqpResender } from '../../packages/runtime/src/recovery/resend/amqp.js';
+import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
 import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
 import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import { DestinationFull } from '../../packages/runtime/src/relay/publisher.js';
@@ -180,7 +182,12 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
   ] as const)('amqp-connection-manager sends each kind of body on %s', async (_, json, bodies) => {
     const manager = connectManaged([rabbitmq.url]);
     onTestFinished(() => manager.close());
-    const trial = { ...common, bus: channelWrapperBus, client: manager.createChannel({ json }) };
+    const trial = {
+      ...common,
+      bus: channelWrapperBus,
+      resender: amqpResender,
+      client: manager.createChannel({ json }),
+    };
     for (const [, body, hasId] of bodies) {
       await sendThreeWays(
         {
@@ -209,6 +216,7 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
           {
             ...common,
             bus: golevelupBus,
+            resender: amqpResender,
             client,
             method: 'publish',
             args: () => ['captured', 'order.placed', body(), { appId: 'shop' }],
@@ -248,6 +256,7 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
     const trial = {
       ...common,
       bus: nestBus,
+      resender: nestResender,
       client,
       method: 'emit',
       publisher: new NestPublisher(() => client),

@@ -5,6 +5,7 @@ import { SqsService } from '@ssut/nestjs-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/buses/aws.js';
 import { nestSqsBus } from '../../packages/runtime/src/buses/nestjs-sqs.js';
+import { eventBridgeResender, snsResender, sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
 import { findDestinations } from '../../packages/runtime/src/relay/destinations.js';
 import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
 import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
@@ -92,7 +93,14 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
   }
 
   describe('SQS', () => {
-    const trial = { bus: sqsBus, client: sqs, method: 'send', publisher: publishers.sqs, receive };
+    const trial = {
+      bus: sqsBus,
+      resender: sqsResender(SendMessageCommand),
+      client: sqs,
+      method: 'send',
+      publisher: publishers.sqs,
+      receive,
+    };
 
     it.each(texts)('sends %s', async (_, MessageBody, hasId) => {
       await sendThreeWays(
@@ -220,7 +228,7 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
         providerMethodsWithMetaAtKey: async () => [],
       } as never);
       await client.onModuleInit();
-      const nest = { ...trial, bus: nestSqsBus, client, idOf };
+      const nest = { ...trial, bus: nestSqsBus, resender: sqsResender(), client, idOf };
       for (const [, body, hasId] of values.slice(0, -1))
         await sendThreeWays(
           { ...nest, args: () => ['orders', { id: 'a', body: body(), messageAttributes: attributes() }] },
@@ -261,7 +269,15 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
   });
 
   describe('SNS', () => {
-    const trial = { bus: snsBus, client: sns, method: 'send', publisher: publishers.sns, receive, idOf };
+    const trial = {
+      bus: snsBus,
+      resender: snsResender(PublishCommand),
+      client: sns,
+      method: 'send',
+      publisher: publishers.sns,
+      receive,
+      idOf,
+    };
 
     it.each(texts)('publishes %s', async (_, Message, hasId) => {
       await sendThreeWays(
@@ -358,7 +374,13 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
       Time: new Date(5_000),
       Detail,
     });
-    const trial = { bus: eventBridgeBus, client: events, publisher: publishers.events, receive: receiveEvents };
+    const trial = {
+      bus: eventBridgeBus,
+      resender: eventBridgeResender(PutEventsCommand),
+      client: events,
+      publisher: publishers.events,
+      receive: receiveEvents,
+    };
     const { rows } = await sendThreeWays(
       { ...trial, method: 'send', args: () => [new PutEventsCommand({ Entries: [entry('{"n":1}'), entry('{}')] })] },
       true,

@@ -3,6 +3,8 @@ import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kafkaBus } from '../../packages/runtime/src/buses/kafkajs.js';
 import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
+import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
 import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
 import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
 import { subscribeTo, variedMessages } from './captured-kafka.js';
@@ -19,7 +21,14 @@ describe.skipIf(!kafka.available)('captured messages on Kafka', () => {
   describe('kafkajs', () => {
     const producer = new Kafka(config).producer({ createPartitioner: Partitioners.DefaultPartitioner });
     const publisher = new KafkajsPublisher(config);
-    const trial = { ...subscriber, bus: kafkaBus, client: producer, method: 'send', publisher };
+    const trial = {
+      ...subscriber,
+      bus: kafkaBus,
+      resender: kafkaResender,
+      client: producer,
+      method: 'send',
+      publisher,
+    };
     beforeAll(() => producer.connect());
     afterAll(() => Promise.all([producer.disconnect(), publisher.close()]));
 
@@ -66,6 +75,7 @@ describe.skipIf(!kafka.available)('captured messages on Kafka', () => {
       return {
         ...subscriber,
         bus: nestBus,
+        resender: nestResender,
         client,
         method: 'emit',
         publisher: new NestPublisher(() => client),

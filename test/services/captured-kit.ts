@@ -4,6 +4,7 @@ import { afterAll, expect } from 'vitest';
 import { capture, type Bus } from '../../packages/runtime/src/capture.js';
 import type { CapturedRoute, Delivery } from '../../packages/runtime/src/delivery.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import type { Resender } from '../../packages/runtime/src/recovery/types.js';
 import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
 import { openFrame, withOutbox } from '../../packages/runtime/src/scope.js';
 import type { OutboxRow } from '../../packages/runtime/src/types.js';
@@ -32,6 +33,8 @@ export interface Call {
 
 export interface Trial extends Call {
   readonly publisher: Publisher;
+  /** Recovery's way to send the rows through `client`. */
+  readonly resender?: Resender;
   /** Waits for this many messages, and leaves the destination empty. */
   receive(count: number): Promise<readonly Arrival[]>;
   /** Where a message has its id, besides the body. */
@@ -159,7 +162,31 @@ export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise
     if (trial.idOf !== undefined) expect(String(trial.idOf(second))).toBe(id);
   });
   if (isIdInBody === true) await sendQuietly(trial, plain);
+  await resend(trial, rows, relayed);
   return { rows, plain, deferred, relayed };
+}
+
+/** For each client, the kinds of delivery that recovery has sent through it. */
+const triedResending = new WeakMap<object, Set<string>>();
+
+/** Sends the first rows of each kind once more as recovery does. They have to arrive as the relay's copies did. */
+async function resend(trial: Trial, rows: Copies['rows'], relayed: readonly Arrival[]): Promise<void> {
+  const { client, resender } = trial;
+  const kind = JSON.stringify(
+    rows.map(({ delivery: { options = {}, ...rest } }) => [
+      [rest.encoding, options['record']],
+      Object.keys({ ...rest, ...options }),
+    ]),
+  );
+  const tried = triedResending.get(client) ?? new Set();
+  if (resender === undefined || tried.has(kind)) return;
+  triedResending.set(client, tried.add(kind));
+  for (const row of rows) {
+    expect(await resender.fits?.(client, row)).not.toBe(false);
+    await resender.send(client, row, routeOf(trial));
+  }
+  const seen = (all: readonly Arrival[]) => all.map((each) => [each.body, comparable(trial, each)]);
+  expect(seen(await trial.receive(rows.length))).toEqual(seen(relayed));
 }
 
 /** The clients that a quiet scope has sent through, with their methods. */

@@ -5,6 +5,8 @@ import * as nats from 'nats';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { jetStreamBus, natsBus } from '../../packages/runtime/src/buses/nats.js';
 import { nestBus } from '../../packages/runtime/src/buses/nest.js';
+import { natsResender } from '../../packages/runtime/src/recovery/resend/nats.js';
+import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
 import { NatsIoPublisher } from '../../packages/runtime/src/relay/nats-io-publisher.js';
 import { NatsPublisher } from '../../packages/runtime/src/relay/nats-publisher.js';
 import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
@@ -83,6 +85,7 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
     afterAll(() => Promise.all([client.close(), publisher.close()]));
     const core = (args: () => unknown[]) => ({
       bus: natsBus,
+      resender: natsResender,
       client,
       method: 'publish',
       args,
@@ -173,6 +176,7 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
     await sendThreeWays(
       {
         bus: nestBus,
+        resender: nestResender,
         client,
         method: 'emit',
         args,

@@ -10,6 +10,7 @@ import {
 import { fromJSON } from '@grpc/proto-loader';
 import { afterAll, expect, it } from 'vitest';
 import { pubSubBus } from '../../packages/runtime/src/buses/pubsub.js';
+import { pubSubResender } from '../../packages/runtime/src/recovery/resend/pubsub.js';
 import { PubsubPublisher } from '../../packages/runtime/src/relay/pubsub-publisher.js';
 import { buffers, sendThreeWays, takeFrom, values, type Arrival } from './captured-kit.js';
 
@@ -46,6 +47,7 @@ afterAll(async () => {
 
 const trial = {
   bus: pubSubBus,
+  resender: pubSubResender,
   client: pubsub.topic('orders'),
   method: 'publishMessage',
   publisher,

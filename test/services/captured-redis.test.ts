@@ -8,6 +8,8 @@ import { bullBus } from '../../packages/runtime/src/buses/bull.js';
 import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
 import { graphqlRedisBus } from '../../packages/runtime/src/buses/graphql-subscriptions.js';
 import { redisPubSubBus, redisStreamBus } from '../../packages/runtime/src/buses/redis.js';
+import { jobResender } from '../../packages/runtime/src/recovery/resend/jobs.js';
+import { redisResender } from '../../packages/runtime/src/recovery/resend/redis.js';
 import { BullPublisher } from '../../packages/runtime/src/relay/bull-publisher.js';
 import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
 import { IoredisPublisher } from '../../packages/runtime/src/relay/ioredis-publisher.js';
@@ -62,6 +64,7 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
         await sendThreeWays(
           {
             bus: redisPubSubBus,
+            resender: redisResender,
             client,
             method: 'publish',
             args: () => ['captured', body()],
@@ -73,7 +76,13 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
     });
 
     it('RedisPubSub publishes each kind of value, also with a serializer', async () => {
-      const trial = { bus: graphqlRedisBus, method: 'publish', publisher: publishers.ioredis, receive: takeFrom(seen) };
+      const trial = {
+        bus: graphqlRedisBus,
+        resender: redisResender,
+        method: 'publish',
+        publisher: publishers.ioredis,
+        receive: takeFrom(seen),
+      };
       const client = new RedisPubSub({ publisher: admin, subscriber });
       for (const [, body, hasId] of [
         ...values,
@@ -206,6 +215,7 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
       bus,
       client: queue,
       method,
+      resender: jobResender,
       args,
       publisher,
       receive,

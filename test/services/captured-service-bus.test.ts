@@ -1,6 +1,7 @@
 import { ServiceBusClient } from '@azure/service-bus';
 import { afterAll, expect, it, vi } from 'vitest';
 import { serviceBusBus } from '../../packages/runtime/src/buses/service-bus.js';
+import { serviceBusResender } from '../../packages/runtime/src/recovery/resend/service-bus.js';
 import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
 import { captureRows, relayCall, sendThreeWays, values, type Arrival } from './captured-kit.js';
 import { FakeServiceBus } from './fake-service-bus.js';
@@ -26,6 +27,7 @@ async function receive(): Promise<Arrival[]> {
 const sender = client.createSender('orders');
 const trial = {
   bus: serviceBusBus,
+  resender: serviceBusResender,
   client: sender,
   method: 'sendMessages',
   publisher,

@@ -8,20 +8,40 @@ import type { Resender } from '../types.js';
 /** The class of a command in version 3 of the SDK. Version 2 has none. */
 type Command = new (input: never) => unknown;
 
+/** A producer of an SqsService. */
+interface Producer {
+  readonly queueUrl: string;
+  send(message: object): Promise<unknown>;
+}
+
 const maxDelaySeconds = 900;
 
 /** Sends through a client of SQS, or through the SqsService of @ssut/nestjs-sqs. */
 export function sqsResender(command?: Command): Resender {
   return {
-    fits: (client, message) => isInRegion(findSqsClient(client, message.delivery.destination), message),
+    fits(client, message) {
+      const producer = findProducer(client, message);
+      return isInRegion(propertyOf(client, 'producers') === undefined ? client : propertyOf(producer, 'sqs'), message);
+    },
     send(client, message) {
       const delay = delayOf(message.delivery);
-      return request(findSqsClient(client, message.delivery.destination), command ?? 'sendMessage', {
+      const entry: Fields = {
         ...entryOf(message),
         QueueUrl: message.delivery.destination,
         MessageBody: bytesOf(message).toString(),
         ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }),
-      });
+      };
+      // A service with an SqsService need not depend on the SDK, so there may be no command.
+      return (
+        findProducer(client, message)?.send({
+          id: message.id,
+          body: entry['MessageBody'],
+          groupId: entry['MessageGroupId'],
+          deduplicationId: entry['MessageDeduplicationId'],
+          delaySeconds: entry['DelaySeconds'],
+          messageAttributes: entry['MessageAttributes'],
+        }) ?? request(client, command ?? 'sendMessage', entry)
+      );
     },
   };
 }
@@ -68,14 +88,10 @@ async function isInRegion(client: unknown, { delivery }: CapturedOutboxMessage):
   return client !== undefined && (delivery.region === undefined || own === delivery.region);
 }
 
-function findSqsClient(client: unknown, queueUrl: string): unknown {
+function findProducer(client: unknown, { delivery }: CapturedOutboxMessage): Producer | undefined {
   const producers = propertyOf(client, 'producers');
-  if (!(producers instanceof Map)) return client;
-  const all: unknown[] = Array.from(producers.values());
-  return propertyOf(
-    all.find((each) => propertyOf(each, 'queueUrl') === queueUrl),
-    'sqs',
-  );
+  const all = producers instanceof Map ? Array.from((producers as Map<string, Producer>).values()) : [];
+  return all.find(({ queueUrl }) => queueUrl === delivery.destination);
 }
 
 function entryOf(message: CapturedOutboxMessage): Fields {
