@@ -3,7 +3,7 @@ import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { project, save, script } from './publish-kit.js';
+import { nest, nestPackages, project, save, script } from './publish-kit.js';
 
 const head = "const { Kafka } = require('kafkajs');\nconst kafka = new Kafka({ brokers: [] });";
 const send = (producer: string): string => `await ${producer}.send({ topic: 'lent', messages: [{ value: 'a' }] });`;
@@ -90,4 +90,20 @@ export async function lend(id: number) {
   expect(JSON.parse(output).outcome, output).toBe('written');
   expect(output.includes('so it opens a connection of its own'), output).toBe(!isOffered);
   expect(read('src/loans.ts').includes('recoverWith(')).toBe(isOffered);
+});
+
+it.each([
+  ['an empty constructor', 'constructor() {}'],
+  ['no constructor', ''],
+])('offers two clients of a class with %s', async (_, constructor) => {
+  const files = nest('', { lend: "this.files.emit('lent', { id });\n    this.logs.emit('logged', { id });" });
+  const clients = ['files', 'logs'].map((name) => `@Inject('${name}') private ${name}!: ClientProxy;`).join('\n  ');
+  const loans = files['src/loans.ts']?.replace('constructor() {}', `${clients}\n  ${constructor}`) ?? '';
+  const { agree, read } = await project({ ...files, 'src/loans.ts': loans }, nestPackages);
+  expect(await agree('Loans.lend')).not.toContain('Recovery cannot get at');
+  expect(read('src/loans.ts').match(/constructor|send\(this\.\w+\)/g)).toEqual([
+    'constructor',
+    'send(this.files)',
+    'send(this.logs)',
+  ]);
 });

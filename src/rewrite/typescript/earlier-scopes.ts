@@ -14,6 +14,7 @@ import { Code } from './trace/code.js';
 import { findDecoratorOptions } from './trace/scope-decorator.js';
 import { describe, fileOf, isPublish, type PublishStep } from './trace/trace.js';
 import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
+import { writeOffers, type Offer } from './recovery/offer.js';
 import { planRecovery, type RouteToRecover } from './recovery/plan-recovery.js';
 import { clientName } from './recovery/ways.js';
 
@@ -40,6 +41,7 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
     const listed = routes.filter(({ name }) => namesIn(scope).includes(name));
     return listed.length === 0 ? [] : workOf(scope).map((work) => ({ work, listed }));
   });
+  const offers: Offer[] = [];
   for (const { work, listed } of works) {
     const steps = traceScope(work, code);
     const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
@@ -51,9 +53,10 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
       const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
       if (own.length === 0 || !own.every(isNoted)) continue;
       const file = { file: route.file, content: texts.get(route.file) ?? workspace.read(route.file) ?? '' };
-      texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }));
+      texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }, offers));
     }
   }
+  writeOffers(offers);
   const ofRoutes = [...texts].flatMap(([file, text]): Edit[] => {
     const before = workspace.read(file) ?? '';
     return text === before ? [] : [{ file, start: 0, end: before.length, text }];

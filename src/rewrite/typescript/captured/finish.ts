@@ -2,6 +2,7 @@
 import type { CodemodResult, NewFile, Protection } from '../../../core/outcome.js';
 import { codeFile, findCodeFile } from '../../../generate/code/language.js';
 import { readRecovery } from '../../../generate/code/recovery.js';
+import { writeOffers, type Offer } from '../recovery/offer.js';
 import { planRecovery } from '../recovery/plan-recovery.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Verdict } from '../../engine/verdict.js';
@@ -88,17 +89,19 @@ export function finishScopes(
 /** Changes the new route files, and edits those that an earlier rewrite has left out of recovery. */
 function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): void {
   const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
+  const offers: Offer[] = [];
   for (const { state, events } of scopes) {
     const { workspace, service } = state.code.context;
     for (const { route, steps } of events) {
       const file = codeFile(workspace, service, `routes/${route.stem}`);
       const before = texts.get(file) ?? workspace.read(file) ?? '';
-      const content = planRecovery(state, { route, file: { file, content: before }, publishes: steps });
+      const content = planRecovery(state, { route, file: { file, content: before }, publishes: steps }, offers);
       texts.set(file, content);
       if (routes.has(file)) routes.set(file, { file, content });
       else if (content !== before) state.edits.set.replace(file, { start: 0, end: before.length }, content);
     }
   }
+  writeOffers(offers);
 }
 
 export const GAINS_ID =

@@ -77,20 +77,39 @@ export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDecla
   return makers.length > 0 && makers.every(isOfRequest);
 }
 
-/** Adds the call, unless an earlier rewrite has. */
-export function writeOffer(edits: RecoveryEdits, name: string, recipe: Recipe, home: Home): void {
-  const container = 'list' in home ? home.list : home;
-  const file = fileOf(container);
+export interface Offer {
+  readonly edits: RecoveryEdits;
+  /** The client's name. */
+  readonly name: string;
+  readonly recipe: Recipe;
+  readonly home: Home;
+}
+
+/** Adds each call, unless an earlier rewrite has. Those of one class are one edit, which may have to add a constructor. */
+export function writeOffers(offers: readonly Offer[]): void {
+  const byPlace = new Map<unknown, { readonly first: Offer; readonly calls: string[] }>();
+  for (const offer of offers) {
+    const { edits, name, recipe, home } = offer;
+    const container = 'list' in home ? home.list : home;
+    const call = renderCall(name, recipe, 'list' in home ? home.self : null, edits.set.open(fileOf(container)).style);
+    const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
+    const isThere = callsIn(container).some(
+      (each) => each.expression.getText() === 'recoverWith' && bare(each.getText()) === bare(call),
+    );
+    if (isThere || !edits.isNew(container, call)) continue;
+    const place = byPlace.get(home) ?? { first: offer, calls: [] };
+    byPlace.set(home, place);
+    place.calls.push(call);
+  }
+  for (const { first, calls } of byPlace.values()) insertCalls(first, calls);
+}
+
+function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): void {
+  const file = fileOf('list' in home ? home.list : home);
   const { text, style } = edits.set.open(file);
-  const call = renderCall(name, recipe, 'list' in home ? home.self : null, style);
-  const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
-  const isThere = callsIn(container).some(
-    (each) => each.expression.getText() === 'recoverWith' && bare(each.getText()) === bare(call),
-  );
-  if (isThere || !edits.isNew(container, call)) return;
   const at = (indent: string, lines: string): string =>
     lines.replace(/\n(?=.)/g, `\n${indent}`).replaceAll('\n', style.eol);
-  const statement = `${call}${style.semicolon}`;
+  const statement = calls.map((call) => `${call}${style.semicolon}`).join('\n');
   const insertBefore = (node: ts.Node, lines: string): void => {
     const start = ts
       .getLeadingCommentRanges(text, node.pos)
@@ -124,7 +143,8 @@ export function writeOffer(edits: RecoveryEdits, name: string, recipe: Recipe, h
   if (isDerived && /\.[cm]?tsx?$/.test(file)) {
     const taken = new Set(home.members.map((each) => each.name?.getText() ?? ''));
     const field = freeName([`recoveryOf${home.name?.text ?? 'Class'}`], taken);
-    return insertBefore(first, `protected readonly ${field} = ${statement}`);
+    const value = calls.length === 1 ? statement : `[${calls.join(', ')}]${style.semicolon}`;
+    return insertBefore(first, `protected readonly ${field} = ${value}`);
   }
   const lines = isDerived ? `super(...args)${style.semicolon}\n${statement}` : statement;
   insertBefore(first, `constructor(${isDerived ? '...args' : ''}) {${inside(lines)}\n}`);

@@ -6,7 +6,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { INTERNAL_ERROR } from '../../engine/internal-error.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { describe, type PublishStep } from '../trace/trace.js';
-import { findHome, mayBeMadeLate, writeOffer, type RecoveryEdits } from './offer.js';
+import { findHome, mayBeMadeLate, type Offer, type RecoveryEdits } from './offer.js';
 import { findRecipe } from './recipe.js';
 import { clientName, throughClient, throughPublisher } from './ways.js';
 
@@ -19,8 +19,8 @@ export interface RouteToRecover {
   readonly publishes: readonly PublishStep[];
 }
 
-/** Returns the new text of the route's file. */
-export function planRecovery(state: State, { route, file, publishes }: RouteToRecover): string {
+/** Returns the new text of the route's file, and adds to `offered` what `writeOffers` has to write. */
+export function planRecovery(state: State, { route, file, publishes }: RouteToRecover, offered: Offer[]): string {
   const { code, verdict, edits } = state;
   const [first] = publishes;
   if (first === undefined) return file.content;
@@ -38,7 +38,7 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   }
   const hasPublisher = /^ +publisher:/m.test(file.content);
   const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
-  const own = isOffered ? offerClients(state, route, publishes) : null;
+  const own = isOffered ? offerClients(state, route, publishes, offered) : null;
   if (isRecovered(file.content)) return file.content;
   const way = own ?? (mute === undefined ? fallBack(state, route, first, file.file) : null);
   if (way === null) return file.content;
@@ -68,6 +68,7 @@ function offerClients(
   state: State,
   route: RouteToRecover['route'],
   publishes: readonly PublishStep[],
+  offered: Offer[],
 ): RouteWay | null {
   const { code, steps, verdict, edits } = state;
   const offers = publishes.flatMap((step) => {
@@ -78,7 +79,7 @@ function offerClients(
   const way = offers[0] === undefined ? null : throughClient(route, offers[0].step.bus);
   if (way === null || offers.length < publishes.length) return null;
   for (const { recipe, home } of offers) {
-    writeOffer(edits, clientName(route), recipe, home);
+    offered.push({ edits, name: clientName(route), recipe, home });
     if (mayBeMadeLate(code, home))
       verdict.notes.add(
         `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
