@@ -18,6 +18,8 @@ import { keepUp } from './upkeep.js';
 const upkeepMs = 3_600_000;
 /** Longer than the time after which pools close an idle connection by default. */
 const sparsePollMs = 45_000;
+/** A database or an ORM may log each failed query. */
+const maxBackOffTicks = 6;
 const idsPerHeartbeat = 1_000;
 
 /** Looks for rows that are due, and keeps those of this process's sends from becoming due. */
@@ -29,6 +31,7 @@ export class RecoveryLoop {
   private readonly retries: (() => unknown)[] = [];
   /** The joined pools take turns while one fails: some may lead to replicas. */
   private failures = 0;
+  private failuresInARow = 0;
   private isPolling = false;
   private isWoken = false;
   private isBeating = false;
@@ -74,7 +77,8 @@ export class RecoveryLoop {
   }
 
   async tick(): Promise<void> {
-    if (hasOtherWork() || performance.now() - this.polledAt >= sparsePollMs) await this.poll();
+    const backOffMs = Math.min(this.failuresInARow, maxBackOffTicks) * this.settings.tickMs;
+    if (performance.now() - this.polledAt >= Math.max(backOffMs, hasOtherWork() ? 0 : sparsePollMs)) await this.poll();
   }
 
   /** Starts a batch for each type that has rows which are due. It does not wait for them, and never rejects. */
@@ -116,6 +120,7 @@ export class RecoveryLoop {
     if (types.length === 0 || this.isClosing(pool)) return null;
     let type: string | null = null;
     await runAlone(pool, async (handle) => void (type = await findDueType(handle, dueRows(settings, types))), true);
+    this.failuresInARow = 0;
     if (endProblem('database')) this.claimsFrom = performance.now() + 3 * settings.tickMs;
     return performance.now() < this.claimsFrom ? null : (recoveredRoutes.get(type ?? '') ?? null);
   }
@@ -152,6 +157,7 @@ export class RecoveryLoop {
 
   private onFailure(error: unknown): void {
     this.failures += 1;
+    this.failuresInARow += 1;
     const hint = 'It keeps trying. If the table is missing, run its migration';
     warnOnce('database', `recovery cannot use the outbox. ${hint}: ${reasonOf(error)}`);
   }
