@@ -141,7 +141,7 @@ export class Orders {\n${field}\n${constructor}\nasync place(order: object) {\n$
   const code = ts.transpile(readFileSync(path.join(cwd, 'src/outbox/routes/placed.ts'), 'utf8'), {
     module: ts.ModuleKind.CommonJS,
   });
-  const modules = { ClientProxyFactory: { create: (options) => options }, ConfigService: 'config' };
+  const modules = { ClientProxyFactory: { create: (options) => options }, ConfigService: 'config', recoverRoute() {} };
   runInNewContext(code, { ...route, require: () => modules, process: { env: { URL: 'amqp://broker' } } });
   const find = (token) => (token === 'config' ? { get: () => 'amqp://broker' } : undefined);
   expect(route.exports.placedRoute.findClient(find)).toEqual({ options: { urls: ['amqp://broker'] } });
@@ -527,7 +527,7 @@ test.each([
   expect((await run('rewrite', 'place', '--to', 'dual-publish', '--write')).outcome).toBe('written');
   const allowed = [...readTree(path.join(cwd, 'src/outbox/routes')).values()].flatMap((text) => {
     const module = { exports: {} };
-    runInNewContext(text, { module, exports: module.exports, require: () => ({}) });
+    runInNewContext(text, { module, exports: module.exports, require: () => ({ recoverRoute() {} }) });
     return Object.values(module.exports).flatMap((route) => route.destinations);
   });
   expect(allowed.sort()).toEqual(destinations);

@@ -52,7 +52,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   };
   const sabotages: readonly (readonly [string, Batch['by'], Program, RegExp, string, string])[] = [
     ['stores no rows', 'hand', plain, /await insertRows\(/, 'void (', 'write-without-row'],
-    ['notes a send that failed', 'hand', plain, /const isNoted = /, 'onSent(); const isNoted = ', 'wrong-note'],
+    ['notes a send that failed', 'hand', plain, /const watch = /, 'onSent(); const watch = ', 'wrong-note'],
     ['ignores enlist', 'hand', plain, /return driver\.isRoot\(.*;/, 'return target;', 'write-without-row'],
     [
       'sends at once',
