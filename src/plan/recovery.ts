@@ -12,7 +12,8 @@ export function isProtected({ stage, service, storedTypes }: HandlerState, facts
   return (
     stage === 'dual-publish' &&
     recovery !== null &&
-    !storedTypes.some((type) => recovery.unrecoveredTypes.includes(type))
+    !recovery.unrecoveredTypes.some((type) => storedTypes.includes(type)) &&
+    !recovery.unoffered.some(({ type }) => storedTypes.includes(type))
   );
 }
 

@@ -3,6 +3,7 @@ import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { outboxify } from '../cli/run.js';
 import { nest, nestPackages, project, save, script } from './publish-kit.js';
 
 const head = "const { Kafka } = require('kafkajs');\nconst kafka = new Kafka({ brokers: [] });";
@@ -106,4 +107,16 @@ it.each([
     'send(this.files)',
     'send(this.logs)',
   ]);
+});
+
+it('does not call a handler protected while no code offers its client', async () => {
+  const files = script(`${head}\nconst producer = kafka.producer();`, { lend: send('producer') });
+  const { cwd, agree, read, write } = await project(files, ['kafkajs']);
+  await agree('lend');
+  const status = async () => (await outboxify(['status'], { cwd })).stdout.replace(/\s+/g, ' ');
+  expect(await status()).toContain('Recovery protects the rewritten handlers');
+  write('src/loans.js', read('src/loans.js').replace(/^recoverWith\(.*\n/m, ''));
+  const without = await status();
+  expect(without).not.toContain('Recovery protects the rewritten handlers');
+  expect(without).toContain("recoverWith('kafka', (send) => send(client))");
 });

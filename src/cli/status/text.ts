@@ -110,7 +110,14 @@ function recoveryLines(service: ServiceFacts): readonly string[] {
   const { recovery, config } = service;
   if (lacksRecovery(service))
     return [line('recovery', `none, so nothing sends a missed event yet: '${recoveryCommand(config.name)}' adds it`)];
-  if (recovery === null || service.hasRelay) return [];
+  if (recovery === null || (service.hasRelay && recovery.relay !== 'inside')) return [];
+  const unoffered = recovery.unoffered.map(({ type, client }) =>
+    line(
+      'recovery',
+      `has no client for '${printable(type)}': where the service makes it, add recoverWith('${client}', (send) => send(client))`,
+    ),
+  );
+  if (unoffered.length > 0 || service.hasRelay) return unoffered;
   const left = recovery.unrecoveredTypes.map((type) => `'${printable(type)}'`).join(', ');
   const except = left === '' ? '' : `, except ${left}, which only a relay can send`;
   return [line('recovery', `the service sends the events that it has stored but not sent${except}`)];

@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
+import { isOfTests } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { readRouteFiles } from '../code/captured-routes.js';
 import { readCodeFile } from '../code/language.js';
@@ -11,6 +12,8 @@ import { needsSymfonyCutOver, readSymfonyRecoveryMode } from '../symfony/recover
 export interface ServiceRecovery extends Recovery {
   /** The types that only a relay process can send. */
   readonly unrecoveredTypes: readonly string[];
+  /** The routes whose client no call of `recoverWith` offers yet. */
+  readonly unoffered: readonly { readonly type: string; readonly client: string }[];
 }
 
 /** Returns null for a service without recovery. */
@@ -19,20 +22,36 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
     const mode = readSymfonyRecoveryMode(workspace, service);
     if (mode === 'none') return null;
     const needsCutOver = needsSymfonyCutOver(workspace, service);
-    return { relay: mode === 'relay' ? 'inside' : 'none', needsCutOver, unrecoveredTypes: [] };
+    return { relay: mode === 'relay' ? 'inside' : 'none', needsCutOver, unrecoveredTypes: [], unoffered: [] };
   }
   const recovery = readRecovery(workspace, service);
   if (recovery === null) return null;
+  const routes = readRouteFiles(workspace, service).map(({ file, type, name }) => ({
+    type: type ?? name,
+    text: workspace.read(file) ?? '',
+  }));
   const unrecoveredTypes = [
     ...(readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? []).map(({ type }) => type),
-    ...readRouteFiles(workspace, service)
-      .filter(({ file }) => !isRecovered(workspace.read(file) ?? ''))
-      .map(({ type, name }) => type ?? name),
+    ...routes.filter(({ text }) => !isRecovered(text)).map(({ type }) => type),
   ];
+  const unoffered = routes.flatMap(({ type, text }) => {
+    const client = /^recoverRoute\([^]*?\bclient:\s*['"]([\w:-]+)['"]/m.exec(text)?.[1];
+    return client === undefined || isOffered(workspace, client) ? [] : [{ type, client }];
+  });
   // Once a relay runs, a route that is added later has no backlog.
   const hasBacklog =
     recovery.relay === 'process'
       ? findParts((name) => readCodeFile(workspace, service, name)).skipsCutOver !== true
       : recovery.relay === 'none' && unrecoveredTypes.length > 0;
-  return { relay: recovery.relay, needsCutOver: recovery.needsCutOver || hasBacklog, unrecoveredTypes };
+  return { relay: recovery.relay, needsCutOver: recovery.needsCutOver || hasBacklog, unrecoveredTypes, unoffered };
+}
+
+/** The call may stand in a library that the service shares with others. */
+function isOffered(workspace: Workspace, client: string): boolean {
+  const call = new RegExp(String.raw`^(?!\s*(?://|/?\*)).*\brecoverWith\w*\(\s*['"\x60]${client}['"\x60]`, 'm');
+  return workspace
+    .files()
+    .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file))
+    .map((file) => workspace.read(file) ?? '')
+    .some((text) => text.includes('recoverWith') && call.test(text));
 }
