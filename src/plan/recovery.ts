@@ -6,6 +6,9 @@ import type { HandlerState } from './handlers.js';
 export const SECOND_HALF =
   'Inboxes, a relay and outbox-only are optional. They buy requests that never wait for the broker, order, and no duplicate effects.';
 
+/** Ten times the default grace period. */
+const OVERDUE_SECONDS = 300;
+
 /** Whether the service itself sends the events that a handler at dual-publish has stored but not sent. */
 export function isProtected({ stage, service, storedTypes }: HandlerState, facts: ProjectFacts): boolean {
   const recovery = serviceFacts(facts, service)?.recovery ?? null;
@@ -15,6 +18,18 @@ export function isProtected({ stage, service, storedTypes }: HandlerState, facts
     !recovery.unrecoveredTypes.some((type) => storedTypes.includes(type)) &&
     !recovery.unoffered.some(({ type }) => storedTypes.includes(type))
   );
+}
+
+/** Returns what the live figures of a service show against its recovery. */
+export function findRecoveryProblem(facts: ProjectFacts, service: string): string | null {
+  const { recovery = null } = serviceFacts(facts, service) ?? {};
+  const outbox = facts.figures.get(service)?.outbox;
+  if (recovery === null || outbox === undefined) return null;
+  if (outbox === null) return 'recovery protects nothing in this database until the migration has run there';
+  const isOverdue = outbox.missed.count > 0 && (outbox.oldestPendingSeconds ?? 0) > OVERDUE_SECONDS;
+  return isOverdue && outbox.missed.count === outbox.pending.count
+    ? "recovery has not sent the missed events: see 'An event did not arrive' in outboxify's docs/recovery.md"
+    : null;
 }
 
 /** Whether a handler needs nothing more, and its service has not begun with a relay. */

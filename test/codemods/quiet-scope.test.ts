@@ -203,6 +203,18 @@ it('sends at once in a transaction that goes on with the answer, keeps times apa
   expect(await optionsOf('stepsInLoop')).toBe("protection: 'last-write', withdraw: true, await commitSoFar");
 });
 
+it.each([
+  ['res.statusCode = 500;\n    res.end(error.message);\n  }', false],
+  ["ctx.status = 500;\n    ctx.body = 'failed';\n  }", false],
+  ["res.statusCode = 500;\n  }\n  if (res.statusCode === 500) await db('loans').del();", true],
+  ['res.locals.hasFailed = true;\n  }', true],
+])('withdraws nothing for a caller that only answers with the error: %s', async (reaction, withdraws) => {
+  const caller = `exports.serve = async (ctx, res) => {\n  try {\n    await exports.lend(ctx.id);\n  } catch (error) {\n    ${reaction}\n};`;
+  const { run } = await project(script(`${head}\n${caller}`, { lend: add }), packages);
+  const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
+  expect(scopeOf(patch).options.includes('withdraw')).toBe(withdraws);
+});
+
 it('keeps an answer about a gap for its handler alone', async () => {
   const { run, rewrite } = await project(script(head, { one: bodies.gap, second: bodies.gap }), packages);
   expect(await rewrite('one', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });

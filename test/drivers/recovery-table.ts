@@ -114,6 +114,27 @@ export function describeRecovery(stack, engine, server) {
       expect([resent, await states()]).toEqual([['down'], { held: sent, down: 'sent: recovered' }]);
     });
 
+    it('says that a client holds a recovered send, and that it has none for a route', async () => {
+      let deliver;
+      onResend = () => new Promise((resolve) => (deliver = resolve));
+      const { recoverRoute, recoveredRoutes } = runtime.load('./recovery/routes.js');
+      recoverRoute({ ...route, type: 'item.lost' }, { client: 'nobody', resender: {} });
+      const { patienceMs } = runtime.limits;
+      await handle('held', fail);
+      await wait(3_700);
+      runtime.limits.patienceMs = 10;
+      const recovering = loop().runOnce();
+      await vi.waitFor(
+        () => expect(deliver && String(warn.mock.calls)).toContain('its client has not answered'),
+        30_000,
+      );
+      runtime.limits.patienceMs = patienceMs;
+      recoveredRoutes.delete('item.lost');
+      deliver();
+      expect(await recovering).toBe(1);
+      expect(String(warn.mock.calls)).toContain("recoverWith('nobody')");
+    });
+
     it('counts no attempt in an outage, logs it once, and gives up a message that is rejected', async () => {
       await handle('a', fail);
       onResend = fail;

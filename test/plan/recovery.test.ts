@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { relayGate } from '../../src/cli/relay/gate.js';
 import { handlerSections } from '../../src/cli/rewrite/sections.js';
+import { statusText } from '../../src/cli/status/text.js';
 import type { Subscriber } from '../../src/core/finding.js';
 import type { ProjectFacts } from '../../src/plan/facts.js';
 import { gateFor } from '../../src/plan/gates.js';
@@ -15,9 +16,11 @@ function project({
   isRecovered = true,
   destination = 'order.placed',
   subscribers = [] as Subscriber[],
+  figures = undefined,
 } = {}): ProjectFacts {
   const route = `export const placed = { type: 'order.placed', transport: 'nest', destinations: ['${destination}'] };\n`;
   return facts({
+    figures,
     service: { ...service, runtime: 'src/outbox/runtime' },
     files: {
       ...migrated,
@@ -69,6 +72,20 @@ describe('a handler at dual-publish', () => {
     expect(unmet(all)).toEqual(reasons);
     expect(steps(all)).toEqual(next);
   });
+});
+
+test.each([
+  [5, undefined],
+  [3_600, 'recovery has not sent'],
+  [null, 'recovery protects nothing'],
+])('status doubts recovery if the oldest missed row waits %s seconds, or there is no table', (seconds, warning) => {
+  const [none, one] = [0, 1].map((count) => ({ count, isCapped: false }));
+  const counts = { pending: one, missed: one, sent: none, failed: none, cutOver: none, recovered: none };
+  const outbox = seconds === null ? null : { ...counts, oldestPendingSeconds: seconds, lastSentAt: null, types: [] };
+  const all = project({ figures: new Map([[service.name, { outbox, inbox: null }]]) });
+  const text = statusText({ ...progressOf({}), facts: all }, { bold: String, dim: String });
+  expect(/recovery (?:has not sent|protects nothing)/.exec(text)?.[0]).toBe(warning);
+  expect(/protected by recovery|need nothing more/.test(text)).toBe(warning === undefined);
 });
 
 test('status and relay agree on a subscriber that only a wide route reaches', () => {

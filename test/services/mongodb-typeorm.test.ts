@@ -107,6 +107,12 @@ describe.skipIf(!mongodb.available)('a service that reaches MongoDB through Type
     await client.db().command({ collMod: 'outbox', validator: {} });
     expect([await orders(), sent()]).toMatchObject([[{ number: 1 }, { number: 2 }], '1/1 2/1 ']);
 
+    // The send has closed its row, which leaves the relay nothing to do.
+    const reopened = await client
+      .db()
+      .collection('outbox')
+      .updateMany({ status: 'sent' }, { $set: { status: 'pending' } });
+    expect(reopened.modifiedCount).toBe(1);
     await run('relay --write');
     const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], {
       cwd,

@@ -6,6 +6,7 @@ import { checklist } from '../../plan/checklist.js';
 import { mergeDocument } from '../../plan/document.js';
 import { overviewOf } from '../../plan/overview.js';
 import { overviewBlock, planMapSize } from '../../plan/overview-block.js';
+import { isSecondHalfOptional, SECOND_HALF } from '../../plan/recovery.js';
 import { printable } from '../../report/text.js';
 import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
@@ -52,7 +53,7 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
     await withExemptions(context, [{ file, before, after }]),
     planSummary(file),
   );
-  report(context, { options, outcome, file, after, notRead });
+  report(context, { options, outcome, file, after, notRead, isRestOptional: isSecondHalfOptional(facts) });
   return exitCode.ok;
 }
 
@@ -62,9 +63,10 @@ interface Result {
   readonly file: string;
   readonly after: string;
   readonly notRead: string | null;
+  readonly isRestOptional: boolean;
 }
 
-function report({ out }: CommandContext, { options, outcome, file, after, notRead }: Result): void {
+function report({ out }: CommandContext, { options, outcome, file, after, notRead, isRestOptional }: Result): void {
   if (options.format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
@@ -77,5 +79,6 @@ function report({ out }: CommandContext, { options, outcome, file, after, notRea
   const all = after.match(/^- \[[ x]\]/gim)?.length ?? 0;
   const what = outcome.outcome === 'nothing-to-do' ? `${file} is up to date` : `Wrote ${file}`;
   out.print(`${what}: ${done} of ${all} steps are done.`);
+  if (isRestOptional) out.print(SECOND_HALF);
   if (notRead !== null) out.print(printable(notRead));
 }

@@ -18,7 +18,14 @@ import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextSteps, nextTarget, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
-import { isAtRest, isProtected, isSecondHalfOptional, lacksRecovery, recoveryCommand } from '../../plan/recovery.js';
+import {
+  findRecoveryProblem,
+  isAtRest,
+  isProtected,
+  isSecondHalfOptional,
+  lacksRecovery,
+  recoveryCommand,
+} from '../../plan/recovery.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
@@ -33,6 +40,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
   const unknown = facts.figures.get('');
   const next = nextTarget(progress);
+  const hasProblem = services.some(({ config }) => findRecoveryProblem(facts, config.name) !== null);
   return [
     ...services.flatMap((service) => [style.bold(printable(service.config.name)), ...serviceLines(service, facts), '']),
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
@@ -41,7 +49,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...subscriberCounts(facts),
     counts(facts.handlers),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
-    ...(isSecondHalfOptional(facts) ? [PROTECTED] : []),
+    ...(isSecondHalfOptional(facts) && !hasProblem ? [PROTECTED] : []),
     next === undefined
       ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
         ? 'Nothing is left to do here.'
@@ -56,6 +64,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
   const cutOver = cutOverOf(facts, name);
   const handedOver = countHandedOver(facts, name);
   const advice = unnotedAdvice(facts, name);
+  const problem = findRecoveryProblem(facts, name);
   const idless = facts.missingIds.filter(
     ({ subscriber }) => subscriber.inbox && service.subscribers.includes(subscriber),
   );
@@ -103,6 +112,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
           ...idless.map((each) => line('warning', printable(describeMissingId(each)))),
         ]),
     ...(figures === undefined ? [] : figureLines(figures, service.recovery !== null)),
+    ...(problem === null ? [] : [line('warning', problem)]),
   ];
 }
 
@@ -202,9 +212,11 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
   const lines = handlers.map((handler) => {
     const open = nextGates(handler, { handlers, ...facts }).filter(({ reasons }) => reasons.length > 0);
     const waiting = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
-    const gate = isAtRest(handler, { handlers, ...facts })
-      ? style.dim(`  protected by recovery${handler.protection === 'gap' ? ', except in its gap' : ''}`)
-      : waiting;
+    const protection =
+      findRecoveryProblem({ handlers, ...facts }, handler.service) === null
+        ? style.dim(`  protected by recovery${handler.protection === 'gap' ? ', except in its gap' : ''}`)
+        : '';
+    const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
     return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}${below}`;

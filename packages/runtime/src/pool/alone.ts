@@ -1,10 +1,11 @@
 // Statements of the outbox that run on a connection of their own.
 import { clearTimeout, setTimeout } from 'timers';
+import { hasCode } from '../conflicts.js';
 import { isTestRun } from '../mocks.js';
 import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import { noteSent } from '../send-notes.js';
-import { ignore, limits } from './pool.js';
+import { limits } from './pool.js';
 import type { Pool } from './pool.js';
 
 export type Work = (handle: Handle) => Promise<void>;
@@ -50,8 +51,12 @@ export async function runAlone(pool: Pool, work: Work, isOneStatement = false): 
     await work(connection.handle);
     if (needsTransaction) await connection.commit();
     isBroken = false;
+  } catch (error) {
+    // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
+    isBroken = !hasCode(error, /^(?:42P01|ER_NO_SUCH_TABLE)$/);
+    if (needsTransaction) await connection.rollBack().catch(() => (isBroken = true));
+    throw error;
   } finally {
-    if (isBroken && needsTransaction) await connection.rollBack().catch(ignore);
     connection.release(isBroken);
   }
 }

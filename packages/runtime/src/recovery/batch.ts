@@ -1,5 +1,7 @@
 // Claims the rows of one route, sends them, and records what became of them.
+import { clearTimeout, setTimeout } from 'timers';
 import { runAlone } from '../pool/alone.js';
+import { limits } from '../pool/pool.js';
 import type { Pool } from '../pool/pool.js';
 import { notConfirmed } from '../send-notes.js';
 import { holdRows, releaseRows } from '../under-way.js';
@@ -48,17 +50,24 @@ export async function sendBatch(batch: Batch): Promise<BatchResult> {
   for (const row of rows.filter(isWorn)) reject(row, 'its last attempt had no end: it may have ended the process');
   const fresh = rows.filter((row) => !isWorn(row));
   let sent = 0;
+  // A client such as ioredis holds a send in an outage, and reports nothing.
+  const silence = setTimeout(
+    () => warnOnce(type, `'${type}' waits, since its client has not answered.`),
+    5 * limits.patienceMs,
+  ).unref();
   const outage = await sendRows(batch.route, fresh, {
     shouldStop: () => batch.shouldStop(),
     onRejected: reject,
     onSent(row) {
       sent += 1;
+      silence.refresh();
       postponed.delete(row);
       closing.add(row);
       if (!settings.isRelay)
         console.warn(`outbox: recovered '${type}' ${row.id}, stored ${Math.round(row.ageSeconds)} s ago.`);
     },
   });
+  clearTimeout(silence);
   if (outage !== null) warnOnce(type, `'${type}' cannot be sent for now, and its rows wait: ${outage}`);
   else if (sent > 0) endProblem(type);
   try {

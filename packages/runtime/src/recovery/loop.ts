@@ -104,6 +104,12 @@ export class RecoveryLoop {
   async runOnce(): Promise<number> {
     const { pool, settings } = this;
     if (pool === null) throw new Error('recoverOnce() has no database. Call joinPool and connect before it.');
+    for (const [type, route] of Array.from(recoveredRoutes))
+      if ('client' in route.way && !canSend(route))
+        warnOnce(
+          `no client ${type}`,
+          `'${type}' is left out: load the module that calls recoverWith('${route.way.client}').`,
+        );
     let sent = 0;
     for (let route = await this.findDue(pool, settings); route !== null; route = await this.findDue(pool, settings))
       sent += (await this.runBatch(pool, settings, route)).sent;
@@ -156,6 +162,8 @@ export class RecoveryLoop {
   }
 
   private onFailure(error: unknown): void {
+    // The service has closed its pool under the statement.
+    if (this.pool === null) return;
     this.failures += 1;
     this.failuresInARow += 1;
     const hint = 'It keeps trying. If the table is missing, run its migration';

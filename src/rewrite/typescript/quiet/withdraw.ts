@@ -11,6 +11,7 @@ import {
   type FunctionNode,
 } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
+import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
@@ -62,7 +63,7 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, dept
       // The code goes on. It may look at a flag or a result, and take the write back then.
       if (tellsOutcome(each) && (writesLater || depth > 0 || actsAfter(code, each) || isReadByCallers(code, each)))
         return each.body;
-      return null;
+      return findIn(each.body, setsResponse) !== undefined && actsAfter(code, each) ? each.body : null;
     }
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
     if (cleanUp !== undefined) return cleanUp;
@@ -164,7 +165,7 @@ function mayThrow({ body }: Catch): boolean {
 function tellsOutcome(each: Catch): boolean {
   const { node, body } = each;
   const tells = (inner: ts.Node): boolean =>
-    isAssignment(inner) ||
+    (isAssignment(inner) && !setsResponse(inner)) ||
     (ts.isReturnStatement(inner) &&
       inner.expression !== undefined &&
       !/^(?:res|reply|next)\b/.test(inner.expression.getText()));
@@ -172,6 +173,15 @@ function tellsOutcome(each: Catch): boolean {
     return findIn(body, tells) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
   const use = useOf(node);
   return use.kind === 'awaited' ? useOf(use.node).kind !== 'discarded' : use.kind !== 'discarded';
+}
+
+/** `res.statusCode = 500`, or `ctx.status = 500` in Koa. */
+function setsResponse(node: ts.Node): boolean {
+  return (
+    isAssignment(node) &&
+    /^(?:(?:res|response)\.status(?:Code|Message)|ctx\.(?:status|body)) *=/.test(node.getText()) &&
+    findVariable(node, /^\w+/.exec(node.getText())?.[0] ?? '')?.kind === ts.SyntaxKind.Parameter
+  );
 }
 
 /** Whether a caller keeps the result of the function around a `catch`, and writes after that. */
