@@ -97,7 +97,9 @@ describe('a write and a publish in a shared library', { timeout: 120_000 }, () =
     await runOk(root, rewrite('orders'));
     const library = readText(root, 'packages/shared/src/index.js');
     await runOk(root, rewrite('bills'));
-    expect(readText(root, 'packages/shared/src/index.js')).toBe(library);
+    // Only 'bills' has recovery, to which the library now offers its producer.
+    const offer = /^const \{ recoverWith \}.*\n|^recoverWith\('kafka'.*\n\n/gm;
+    expect(readText(root, 'packages/shared/src/index.js').replace(offer, '')).toBe(library);
     const scanned = JSON.parse((await run(root, ['scan'])).stdout);
     expect(scanned.findings).toMatchObject([{ stage: 'dual-publish' }, { stage: 'dual-publish' }]);
 

@@ -95,10 +95,10 @@ export async function planNodeMove(
   }
   if (from.runtime !== undefined) for (const file of leaving) files.delete(keyOf(file));
   const extension = path.posix.extname(entryFile(workspace, from));
-  const kept =
-    from.runtime === undefined
-      ? move.used.map(({ stem }) => stem + extension)
-      : removed.map((file) => nameInLayout(from, file));
+  const kept = [
+    ...move.used.map(({ stem }) => stem + extension),
+    ...(from.runtime === undefined ? [] : removed.map((file) => nameInLayout(from, file))),
+  ];
   for (const name of kept.filter((each) => !isSettingsFile(each))) files.set(keyOf(pathInLayout(to, name)), '');
   const emptied = withChanges(workspace, prepared);
   const pool = sharedPoolOf(workspace, from);

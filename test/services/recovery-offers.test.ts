@@ -1,21 +1,16 @@
 import { execFile } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
-import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { outboxify } from '../cli/run.js';
-import { nest, nestPackages, project, save, script } from './publish-kit.js';
+import { nest, nestPackages, project, save, script } from '../codemods/publish-kit.js';
+import { linkPackages } from './example-app.js';
 
 const head = "const { Kafka } = require('kafkajs');\nconst kafka = new Kafka({ brokers: [] });";
 const send = (producer: string): string => `await ${producer}.send({ topic: 'lent', messages: [{ value: 'a' }] });`;
 
-function linkModules(cwd: string): void {
-  symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(cwd, 'node_modules'));
-}
-
 /** Loads the service, runs what it has offered to recovery, and returns what happens to the numbered producers. */
 async function runOffers(cwd: string): Promise<string> {
-  linkModules(cwd);
+  linkPackages(cwd, ['test/tools']);
   const main = `let count = 0;
 require('kafkajs').Kafka.prototype.producer = () => {
   const id = ++count;
@@ -86,7 +81,7 @@ export async function lend(id: number) {
     },
     ['kafkajs', 'typescript'],
   );
-  linkModules(cwd);
+  linkPackages(cwd, ['test/tools']);
   const output = await agree('lend');
   expect(JSON.parse(output).outcome, output).toBe('written');
   expect(output.includes('so it opens a connection of its own'), output).toBe(!isOffered);
