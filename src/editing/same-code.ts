@@ -33,6 +33,8 @@ function tokensOf(text: string): readonly string[] {
   const read = (node: ts.Node): void => {
     const children = node.getChildren(source).filter((child) => !ts.isJSDoc(child)); // it is in the white space before a token as well
     if (ts.isParenthesizedExpression(node) || node.kind === ts.SyntaxKind.SyntaxList) return children.forEach(read);
+    // In a style without semicolons, one stands before a line that begins with a bracket.
+    if (ts.isEmptyStatement(node)) return children.forEach(read);
     if (children.length > 0) {
       tokens.push('<');
       children.forEach(read);
