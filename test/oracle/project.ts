@@ -128,8 +128,10 @@ export function filesOf(program: Program, { syntax, engine, isJavaScript, isJoin
 
 /** Plans with the tool. One analysis serves all programs; the type check and the second analysis are left out. */
 export const byTool: Rewriter = (setting, base, programs) => {
+  // The tool would ask for `tables.schema`, because it cannot see that each tenant's path keeps `public`.
+  const record = setting.syntax.tenancy === 'search_path' ? {} : runtimeRecord;
   const workspace = memoryWorkspace(
-    Object.assign({}, runtimeRecord, base, ...programs.map((each) => filesOf(each, setting))) as Files,
+    Object.assign({}, record, base, ...programs.map((each) => filesOf(each, setting))) as Files,
   );
   const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
   return (program) => plan(input, program, program.closesGaps === true ? { gap: 'close' } : {});
