@@ -53,6 +53,7 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'legacy-send.ts',
       'send-notes.ts',
       'note-rows.ts',
+      'under-way.ts',
     ])
       cpSync(path.join(root, 'packages/runtime/src', file), path.join(project.folder, 'src/outbox', file));
     execFileSync(process.execPath, [
