@@ -110,7 +110,10 @@ it.skipIf(!database.available || !rabbitmq.available || !redis.available)(
       reader.disconnect();
     });
     const arrived = [];
-    await channel.consume(name, ({ content }) => arrived.push(JSON.parse(content).shape), { noAck: true });
+    // The consumer gets null when its queue is deleted.
+    await channel.consume(name, (message) => message && arrived.push(JSON.parse(message.content).shape), {
+      noAck: true,
+    });
     const files = Object.fromEntries(Object.entries(shapes).map(([shape, text]) => [`src/${shape}.js`, `${text}\n`]));
     const { cwd, agree, read, run } = await project(
       {
