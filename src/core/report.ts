@@ -3,7 +3,7 @@ import type { Place } from './place.js';
 import type { OutboxSeen } from './outbox.js';
 import type { StacksSeen } from './stacks.js';
 
-/** A file that could not be read or parsed, and was passed over. */
+/** A file could not be read or parsed, and was passed over. */
 export interface SkippedFile {
   readonly file: string;
   readonly reason: 'unreadable' | 'unparsable' | 'too-large' | 'built' | 'not-utf8' | 'link' | 'internal-error';

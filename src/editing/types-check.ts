@@ -127,7 +127,7 @@ function hasInstall(workspace: Workspace, file: string): boolean {
   return dependencies.length > 0 && dependencies.filter(isInstalled).length * 2 >= dependencies.length;
 }
 
-/** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is no time. */
+/** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is not a time. */
 function reservedFields(program: ts.Program, file: string, old: string): readonly string[] {
   const source = program.getSourceFile(file);
   const checker = program.getTypeChecker();

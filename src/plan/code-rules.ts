@@ -11,17 +11,16 @@ export interface CodeRule {
 
 export const newDualWrite: CodeRule = {
   id: 'new-dual-write',
-  title: 'A dual write that the baseline does not know',
+  title: 'A dual write is not in the baseline',
   severity: 'error',
-  problem:
-    'A handler writes and publishes without one transaction over both, and it is not one of those that were accepted.',
+  problem: 'A handler writes and publishes without one transaction over both.',
   solution:
     'Store the event in the outbox: `outboxify rewrite <handler> --to dual-publish`. Or accept it with `outboxify check --update-baseline`.',
 };
 
 export const stageRegression: CodeRule = {
   id: 'stage-regression',
-  title: 'A handler that stored its event does not store it any more',
+  title: 'A handler no longer stores its event',
   severity: 'error',
   problem:
     'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again or has a new gap: its event can be lost.',
@@ -33,14 +32,13 @@ export const staleBaseline: CodeRule = {
   id: 'stale-baseline',
   title: 'The baseline accepts a dual write that is gone or has moved',
   severity: 'warning',
-  problem:
-    'A dual write of the baseline is fixed, has gone, or is in another file now. As long as the baseline accepts it, it could come back unseen.',
+  problem: 'While the baseline still lists it, that dual write could return unnoticed.',
   solution: 'Run `outboxify check --update-baseline` and commit the file.',
 };
 
 export const fileNotRead: CodeRule = {
   id: 'file-not-read',
-  title: 'A file that could not be read',
+  title: 'A file could not be read',
   severity: 'error',
   problem:
     "The file does not parse, as with the marks of a merge conflict, or can't be opened, or the analysis of one of its functions failed. What it writes and publishes is unknown, so the check says nothing about it.",
@@ -49,7 +47,7 @@ export const fileNotRead: CodeRule = {
 
 export const importNotRead: CodeRule = {
   id: 'import-not-read',
-  title: 'An import of code that is out of reach',
+  title: 'An imported file is outside the scanned code',
   severity: 'warning',
   problem:
     'The import leads out of the project, or to a package of the workspace whose sources are not there. What that code writes and publishes is missing from the check.',
@@ -58,7 +56,7 @@ export const importNotRead: CodeRule = {
 
 export const publishUnresolved: CodeRule = {
   id: 'publish-unresolved',
-  title: 'A publish that depends on code that was not analysed',
+  title: 'A publish depends on code that was not analysed',
   severity: 'warning',
   problem:
     'The publish is next to an import that cannot be resolved, in a hook that is not modelled, or reached from skipped code. It may be a dual write.',
@@ -67,12 +65,11 @@ export const publishUnresolved: CodeRule = {
 
 export const ormNotSupported: CodeRule = {
   id: 'orm-not-supported',
-  title: 'Writes through an ORM that is not read',
+  title: 'The project writes through an unsupported ORM',
   severity: 'warning',
   problem:
     'The project writes through an ORM or driver that outboxify does not read. A handler that saves through it and publishes is a dual write that no check sees.',
-  solution:
-    'Name the functions that write under `writers` in `outboxify.json`: what they write counts then, and this warning goes.',
+  solution: 'List the functions that write under `writers` in `outboxify.json`.',
 };
 
 export const poolNotJoined: CodeRule = {
@@ -94,7 +91,7 @@ export const runtimeEdited: CodeRule = {
 
 export const runtimeOutdated: CodeRule = {
   id: 'runtime-outdated',
-  title: 'The run time is not that of this version',
+  title: 'The run time is from another version',
   severity: 'warning',
   problem:
     'The copy lacks a file, or another version of outboxify wrote it. It may lack fixes, and features that rewrites need.',
@@ -103,7 +100,7 @@ export const runtimeOutdated: CodeRule = {
 
 export const schemaNotNamed: CodeRule = {
   id: 'schema-not-named',
-  title: 'A service has a schema for each tenant, and its tables are named without one',
+  title: 'A service with a schema for each tenant has unqualified outbox tables',
   severity: 'error',
   problem:
     "With a tenant's search path, the outbox and the inbox are not found, or a copy is found that no relay reads. It is a warning if the path still includes `public`.",
@@ -113,47 +110,47 @@ export const schemaNotNamed: CodeRule = {
 
 export const migrationNotRead: CodeRule = {
   id: 'migration-not-read',
-  title: 'A migration of the tables that could not be read',
+  title: 'A migration of the outbox or inbox could not be read',
   severity: 'warning',
   problem:
-    'A migration changes the outbox or inbox by a builder of its tool, by SQL that is put together at run time, or by a statement whose result is not followed (CREATE TABLE … AS, LIKE, a rename). What the table is like after it is not known, so the check of the migrations says nothing about it.',
+    'A migration changes the table through a schema builder, through SQL that is built at run time, or by CREATE TABLE … AS, LIKE or a rename. The resulting table is unknown, so it is not checked.',
   solution: 'Check the database that the migrations build: `outboxify check --db <url>`.',
 };
 
 export const indexNotSure: CodeRule = {
   id: 'index-if-not-exists',
-  title: 'An index is taken for made where a broken one has its name',
+  title: 'IF NOT EXISTS can leave an INVALID index in place',
   severity: 'warning',
   problem:
-    'A CREATE INDEX CONCURRENTLY that is broken off leaves an INVALID index. The next attempt with IF NOT EXISTS finds its name taken, does nothing and succeeds, and the table is read without an index.',
+    'An interrupted CREATE INDEX CONCURRENTLY leaves an INVALID index. The next attempt with IF NOT EXISTS finds the name, does nothing and succeeds, so the table has no usable index.',
   solution: 'Drop it first, in the same migration: `DROP INDEX CONCURRENTLY IF EXISTS <name>`.',
 };
 
 export const indexInTransaction: CodeRule = {
   id: 'index-in-transaction',
-  title: 'An index is to be made CONCURRENTLY in a transaction',
+  title: 'A migration builds an index CONCURRENTLY inside a transaction',
   severity: 'error',
   problem:
-    'PostgreSQL refuses CREATE INDEX CONCURRENTLY and DROP INDEX CONCURRENTLY in a transaction, and the migration tool opens one around this migration: it fails, and the index is not made.',
-  solution: 'Turn the transaction of this migration off by the switch of its tool, and leave nothing else in it.',
+    'PostgreSQL rejects CREATE INDEX CONCURRENTLY and DROP INDEX CONCURRENTLY in a transaction, and the migration tool opens one around this migration. The migration fails.',
+  solution: 'Turn off the transaction for this migration, and move its other statements to another one.',
 };
 
 export const modelIndex: CodeRule = {
   id: 'model-index',
-  title: 'The schema of the ORM lacks the index of the outbox',
+  title: "The ORM's schema lacks the outbox index",
   severity: 'error',
   problem:
-    'An ORM takes what its entities and schema files declare for the truth: an index of the database that they do not declare is dropped by the next migration that it generates, and one with other columns is made in its place. The relay then reads and sorts the whole table.',
+    'The next migration that the ORM generates drops or replaces an index that its entities and schema files do not declare. The relay then reads and sorts the whole table.',
   solution:
     'Declare the index: `@Index(name, [status, occurredAt, availableAt])`, `@@index([status, occurredAt, availableAt])`, `index(name).on(t.status, t.occurredAt, t.availableAt)`.',
 };
 
 export const modelUnique: CodeRule = {
   id: 'model-unique',
-  title: 'The schema of the ORM lacks the key of the inbox',
+  title: "The ORM's schema lacks the inbox's unique key",
   severity: 'error',
   problem:
-    'An ORM takes what its entities and schema files declare for the truth. Where they do not declare the key on event and consumer, the next migration that it generates takes it away, and every duplicate is processed.',
+    'If its entities and schema files do not declare the key on event and consumer, the next migration that the ORM generates drops it. Every duplicate is then processed.',
   solution: 'Declare the two as the primary key, or as unique.',
 };
 

@@ -19,7 +19,7 @@ export const findingRules: Readonly<Record<FindingKind, RuleText>> = {
     problem:
       'The handler commits to the database and publishes afterwards. A crash, a deployment or a broker that is down between the two loses the event.',
     pain: 'The change is saved, but no other service learns of it. Nothing is logged, because the process that would log it has died.',
-    cure: 'Store the event in the outbox within the transaction of the write, and let the relay publish it.',
+    cure: 'Store the event in the outbox within the transaction of the write, so that recovery or the relay can send it.',
   },
   'phantom-event': {
     id: 'phantom-event',

@@ -32,7 +32,7 @@ export function witnessOf(handler: Handler, pair: Pair, depth: number, { textOf 
           entry,
           ...write,
           commitStep(pair, textOf),
-          crash(last, `a crash here loses ${destination}: it is committed and nobody is told`),
+          crash(last, `a crash here loses ${destination}: the write is committed, and the event is never sent`),
           ...publish,
         ]
       : pair.order === 'after'

@@ -1,5 +1,4 @@
-const explicitOnly = (text: string): string =>
-  `${text} Only the explicit form refuses for this reason. The captured form is tried too, unless you pass \`--form explicit\`.`;
+const explicitOnly = (text: string): string => `${text} Only the explicit form refuses for this reason.`;
 
 /** Every reason for which a codemod leaves a handler or subscriber alone. The ids are stable; `explain <id>` prints the text. */
 export const refusalReasons = {
@@ -23,7 +22,7 @@ export const refusalReasons = {
   'already-there': 'The handler or subscriber is already at the stage that was asked for.',
   'no-codemod': 'The write or the publish goes through a library that no codemod knows how to rewrite.',
   'in-process': 'The publish goes to an in-process bus, which a relay in another process cannot reach.',
-  'by-name': 'Only the names of a package and of its functions say that it publishes, or writes: no adapter knows it.',
+  'by-name': 'The call is recognised as a publish or a write only by its name, because no adapter knows its package.',
   'own-outbox':
     "The event is stored in the project's own outbox, but outside the transaction of its write. Put both into one transaction.",
   bridge:
@@ -37,9 +36,8 @@ export const refusalReasons = {
     'A caller, a middleware or a decorator controls the transaction, the connection or the flush, in a way that the rewrite cannot join.',
   'several-publishes':
     'The publishes cannot be rewritten together: they are at different stages, belong to different handlers, or do not fit the explicit form.',
-  'publish-in-closure':
-    'The publish is in a callback; when it runs, and how often, is up to the function that gets it.',
-  'write-in-closure': 'A database call is in a callback; when it runs is up to the function that gets it.',
+  'publish-in-closure': 'The publish is in a callback, and the source does not show when or how often that runs.',
+  'write-in-closure': 'A database call is in a callback, and the source does not show when that runs.',
   'publish-in-loop': explicitOnly(
     'The publish is in a loop that does not hold the write, or would have to leave its loop to follow the commit.',
   ),
@@ -58,7 +56,7 @@ export const refusalReasons = {
     'The message is built in another function, from arguments, so the handler has no event to store.',
   ),
   'message-not-object': 'The message is not an object, so it cannot carry an `eventId`.',
-  'message-has-event-id': 'The message already has an `eventId`, or an `occurredAt` that is no time.',
+  'message-has-event-id': 'The message already has an `eventId`, or an `occurredAt` that is not a time.',
   'message-shape-unknown':
     "The source does not show the message's type. With `--integration-event`, the message cannot be mapped to a class of primitives.",
   'entity-as-message': explicitOnly(
@@ -103,10 +101,10 @@ export const refusalReasons = {
     'A function, a class, a `var` or a reassigned `let` is declared between write and publish and used after it.',
   'query-builder-outside': 'A query builder made before the transaction is used inside it.',
   'receiver-unknown': 'The source does not show which client, repository or manager a query goes through.',
-  'active-record': explicitOnly('The entity saves itself (active record): no transaction can be handed to it.'),
+  'active-record': explicitOnly('The entity saves itself (active record), so it cannot be passed a transaction.'),
   'several-data-sources':
     'The queries use several databases or connections, or another one than the outbox. One transaction cannot span them.',
-  'no-data-source': 'No data source is at hand, and none can be injected.',
+  'no-data-source': 'The handler has no access to a data source, and none can be injected.',
   'not-injectable':
     'Dependency injection cannot give the class what the rewrite needs: a data source, or in PHP the outbox or inbox.',
   'inherited-constructor': explicitOnly('The class extends another one and has no constructor of its own.'),
@@ -122,7 +120,7 @@ export const refusalReasons = {
     'The subscriber has an inbox, but a write is outside it, so a duplicate repeats that write. Move it into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction.',
   'helper-unresolved': 'A function on the way to the write could not be found in the project.',
   'transaction-shape': 'The transaction has a shape that the codemod cannot join soundly.',
-  'no-sound-place': explicitOnly('There is no place after the commit to which the publish could move.'),
+  'no-sound-place': explicitOnly('The publish cannot be moved to after the commit.'),
   'gate-not-met': 'The gate before this stage is not met; `--force <why>` overrides it and the commit says why.',
   'no-write':
     'The subscriber writes nothing to the database, so there is nothing that an inbox record could commit with.',
@@ -130,17 +128,17 @@ export const refusalReasons = {
     'The subscriber publishes without an outbox. With an inbox, a redelivery would no longer repeat a publish that a crash prevented.',
   'effect-behind-commit':
     'After its transaction the subscriber does more than acknowledge, which a redelivery would no longer repeat.',
-  'message-part': 'The subscriber takes only parts of its message, so its `eventId` cannot be seen.',
+  'message-part': 'The subscriber receives only some fields of its message, so the inbox cannot read the `eventId`.',
   'event-id-lost': 'A pipe between the bus and the subscriber takes the `eventId` out of the message.',
   'subscriber-shape': 'The subscriber has a shape that the codemod does not know.',
-  'subscriber-result-used': 'What the subscriber returns has a meaning for the bus.',
+  'subscriber-result-used': "The bus uses the subscriber's return value.",
   'acknowledge-in-span':
     'The subscriber acknowledges or rejects its message during the work, and that call cannot move after the commit.',
   'closure-unsafe':
     'The PHP between the write and the publish would mean something else inside a closure: it has variable variables, `extract`, `goto`, a static variable or `__METHOD__`.',
   'name-taken': 'A name that the rewrite needs means something else in the file.',
   'syntax-error': 'The file has a syntax error, or the result would have one.',
-  'call-lost': 'The result would lack a call that the code makes today.',
+  'call-lost': 'The rewritten code would lack a call that the code makes today.',
   'file-encoding': 'A character outside ASCII would be copied between a Latin-1 file and a UTF-8 file.',
   'type-errors': 'The result would have type errors that were not there before.',
   'still-used': 'Another rewrite uses an import, a property, a parameter or a route that the undo would take away.',
@@ -148,7 +146,7 @@ export const refusalReasons = {
     'A scan of the result does not show the expected stage, or shows a change to another handler or subscriber.',
   'internal-error':
     'Planning or verifying this rewrite failed with a bug of outboxify. Other rewrites are not affected.',
-  'not-idempotent': 'A second run would change the result again.',
+  'not-idempotent': 'Running the rewrite on its own result would change it again.',
 } as const satisfies Record<string, string>;
 
 export type RefusalCode = keyof typeof refusalReasons;

@@ -7,7 +7,7 @@ import type { Unit } from '../units.js';
 
 export const inboxDuplicateThrown: OutboxRule = {
   id: 'inbox-duplicate-thrown',
-  title: 'A duplicate is an error, and comes back for ever',
+  title: 'A duplicate throws, and is redelivered forever',
   severity: 'warning',
   find: (model) =>
     model.statements
@@ -48,7 +48,7 @@ function refused(statement: Statement, { statements, units }: OutboxModel): Code
           file,
           line,
           subject: 'inbox',
-          message: `The second delivery of a message breaks the unique key of '${written}' here, and ${effects[fate]}.`,
+          message: `The second delivery of a message violates the unique key of '${written}' here, and ${effects[fate]}.`,
           fix: FIX,
         },
       ];
@@ -78,7 +78,7 @@ function thrown(statement: Statement, unit: Unit, { units, subscribers }: Outbox
         line: units.lineAt(unit.file, error.value.start),
         subject: 'inbox' as const,
         message: `A message that '${statement.written}' has already is an error here, and ${effects[fate]}.`,
-        fix: 'A duplicate is no error: do nothing, and acknowledge.',
+        fix: 'Skip the work for a duplicate, and acknowledge it.',
       },
     ];
   });

@@ -4,7 +4,7 @@ import { isConsumer, isMessageId } from '../tables.js';
 
 export const inboxKeyEventOnly: OutboxRule = {
   id: 'inbox-key-event-only',
-  title: 'The second subscriber of an event is taken for a duplicate',
+  title: "The inbox's key lacks the consumer",
   severity: 'error',
   find: ({ tables, subscribers }) =>
     tables.flatMap(({ role, title, declared }) => {
@@ -22,7 +22,7 @@ export const inboxKeyEventOnly: OutboxRule = {
           line: declared.line,
           subject: 'inbox' as const,
           ...(isShared ? {} : { severity: 'warning' as const }),
-          message: `'${title}' is unique by '${id}' alone: when two subscribers of the service hear of one event, the first records it, and the second takes it for a duplicate and does nothing.`,
+          message: `'${title}' is unique by '${id}' alone: if two subscribers of the service receive one event, the first records it, and the second skips it as a duplicate.`,
           fix: `Make (${id}, ${consumer ?? 'consumer'}) the key.`,
         },
       ];

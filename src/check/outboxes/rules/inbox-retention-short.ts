@@ -7,7 +7,7 @@ import type { HandMade } from '../tables.js';
 
 export const inboxRetentionShort: OutboxRule = {
   id: 'inbox-retention-short',
-  title: 'The inbox forgets a message that can still come again',
+  title: 'Inbox rows are purged while a redelivery is still possible',
   severity: 'error',
   find: (model) =>
     model.tables
@@ -49,7 +49,7 @@ function fault(
       file,
       line,
       subject: 'inbox',
-      message: `Rows of '${table.title}' are gone after ${spell(age)}. ${window}: it is taken for a new one then, and the work is done twice.`,
+      message: `Rows of '${table.title}' are gone after ${spell(age)}. ${window}: it then counts as new, and the work is done twice.`,
       fix: 'Keep the rows for longer than a message can live plus its longest retry: 14 days, say.',
     },
   ];

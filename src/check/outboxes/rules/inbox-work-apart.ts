@@ -4,7 +4,7 @@ import { isTogether, meetingOf } from '../together.js';
 
 export const inboxWorkApart: OutboxRule = {
   id: 'inbox-work-apart',
-  title: 'The inbox row and the work are two transactions',
+  title: 'The inbox row and the work commit separately',
   severity: 'error',
   find: (model) =>
     model.statements
@@ -29,7 +29,7 @@ export const inboxWorkApart: OutboxRule = {
             file: statement.file,
             line: statement.line,
             subject: 'inbox',
-            message: `The message is recorded as handled here, and '${meeting.unit.fact.name ?? 'the handler'}' does its work in another transaction: a crash in between either loses the work (the redelivery is taken for a duplicate), or does it twice.`,
+            message: `The message is recorded as handled here, and '${meeting.unit.fact.name ?? 'the handler'}' does its work in another transaction: a crash in between either loses the work (the redelivery counts as a duplicate), or does it twice.`,
             fix: 'Put the check, the work and the row of the inbox into one transaction, and acknowledge after its commit.',
           },
         ];

@@ -5,7 +5,7 @@ import { isAttempts, isState, snake, type Statement } from '../statement.js';
 
 export const outboxAttemptsUnlimited: OutboxRule = {
   id: 'outbox-attempts-unlimited',
-  title: "A row that can't be published is tried for ever",
+  title: 'The relay retries a rejected row forever',
   severity: 'warning',
   find: ({ tables, statements, polls, facts }) =>
     tables
@@ -31,7 +31,7 @@ export const outboxAttemptsUnlimited: OutboxRule = {
                 file: counting.file,
                 line: counting.line,
                 subject: 'outbox' as const,
-                message: `Attempts are counted in '${column}', and nothing compares the count: an event that no broker will ever take is tried for ever, and takes its place in every batch.`,
+                message: `Attempts are counted in '${column}', but have no limit: an event that the broker always rejects is retried forever, and takes a place in every batch.`,
                 fix: "Give up after some attempts: mark the row 'failed', keep it, and raise an alert.",
               },
             ];

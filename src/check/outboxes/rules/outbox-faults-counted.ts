@@ -6,7 +6,7 @@ import type { Unit } from '../units.js';
 
 export const outboxFaultsCounted: OutboxRule = {
   id: 'outbox-faults-counted',
-  title: 'A broker that is away uses up the attempts of every row',
+  title: 'A broker outage uses up the attempts of every row',
   severity: 'warning',
   find: ({ polls, statements, units }) =>
     polls.flatMap(({ table, relay }) => {
@@ -27,8 +27,8 @@ export const outboxFaultsCounted: OutboxRule = {
             file: relay.file,
             line: units.lineAt(relay.file, call.span.start),
             subject: 'outbox' as const,
-            message: `Whatever goes wrong counts as an attempt of the row. While the broker is away, every row of '${table.title}' uses up its attempts in minutes, and is given up though nothing is wrong with it.`,
-            fix: 'Tell a fault of the connection from a refusal of this event: for the former stop the round, wait, and leave the rows as they are.',
+            message: `Every error counts as an attempt. While the broker is down, every row of '${table.title}' uses up its attempts in minutes, and is given up.`,
+            fix: 'After a connection error, end the batch, wait, and leave the rows unchanged. Count only a rejection of the event.',
           },
         ];
       });

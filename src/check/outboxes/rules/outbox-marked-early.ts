@@ -80,7 +80,7 @@ function faultsIn(relay: Unit, marks: readonly Statement[], units: Units): CodeF
       subject: 'outbox',
       message: before
         ? 'The row is marked as sent here, and published after that: when the process stops in between, the event is lost, and the row says that it was sent.'
-        : 'The row is marked as sent here, and nobody waits for the publish before: when the broker refuses the event or the connection breaks, it is lost, and the row says that it was sent.',
+        : 'The row is marked as sent here, but the publish is not awaited: if the broker rejects the event or the connection breaks, it is lost, and the row says that it was sent.',
       fix: 'Wait for the confirmation of the broker, then mark the row. A crash in between publishes twice, which the inbox catches.',
     },
   ];

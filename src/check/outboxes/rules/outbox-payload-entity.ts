@@ -6,7 +6,7 @@ import { insertsOf } from './outbox-store-commits.js';
 
 export const outboxPayloadEntity: OutboxRule = {
   id: 'outbox-payload-entity',
-  title: 'An entity is the payload of the event',
+  title: "The event's payload is an ORM entity",
   severity: 'warning',
   find: (model) =>
     insertsOf(model).flatMap(({ payload, file, line, at }) => {
@@ -20,8 +20,8 @@ export const outboxPayloadEntity: OutboxRule = {
           file,
           line,
           subject: 'outbox',
-          message: `The payload is the entity '${name}' as it is: every column becomes part of what other services read, those that are nobody's business too, and the next change of the table breaks them.`,
-          fix: 'Write down what the event says: an object with just these fields, named for those who read it.',
+          message: `The payload is the entity '${name}': other services read all of its columns, including private ones, and break when the table changes.`,
+          fix: 'Build an object with only the fields that the event needs.',
         },
       ];
     }),

@@ -3,7 +3,7 @@ import { isDelay } from '../statement.js';
 
 export const outboxPollAvailable: OutboxRule = {
   id: 'outbox-poll-available',
-  title: 'A relay takes no notice of the back-off',
+  title: 'The relay ignores the back-off time',
   severity: 'error',
   find: ({ polls, statements }) =>
     polls.flatMap(({ statement, table }) => {
@@ -17,7 +17,7 @@ export const outboxPollAvailable: OutboxRule = {
           file,
           line,
           subject: 'outbox',
-          message: `Rows of '${table.title}' get a time in '${delay}' before which they are not to be tried again, and this read does not ask for it: a row that fails is tried again at once, and holds up those behind it.`,
+          message: `Rows of '${table.title}' get a time in '${delay}' before which they must not be retried, and this query ignores it: a failed row is retried at once, and holds up those behind it.`,
           fix: `Add to the condition: ${delay} <= now (by the clock of the database).`,
         },
       ];

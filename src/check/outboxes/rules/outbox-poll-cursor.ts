@@ -3,7 +3,7 @@ import { isState } from '../statement.js';
 
 export const outboxPollCursor: OutboxRule = {
   id: 'outbox-poll-cursor',
-  title: 'A relay that remembers how far it has read skips rows',
+  title: 'A relay that polls by the last id skips rows',
   severity: 'error',
   find: ({ polls }) =>
     polls.flatMap(({ statement, table }) => {
@@ -15,7 +15,7 @@ export const outboxPollCursor: OutboxRule = {
           file,
           line,
           subject: 'outbox',
-          message: `This reads the rows of '${table.title}' whose '${cursor}' is above the last one. That is given when the row is inserted, not when it is committed: a transaction that commits late is below the checkpoint, and its event is never published.`,
+          message: `This reads the rows of '${table.title}' whose '${cursor}' is above the last one. That value is assigned at the INSERT, not at the commit: a transaction that commits late is below the checkpoint, and its event is never published.`,
           fix: "Find pending rows by their state (status = 'pending'), not by a checkpoint.",
         },
       ];

@@ -3,7 +3,7 @@ import { wordsFor } from '../words.js';
 
 export const outboxPollOrder: OutboxRule = {
   id: 'outbox-poll-order',
-  title: 'A relay publishes in no order',
+  title: "The relay's query has no ORDER BY",
   severity: 'error',
   find: (model) =>
     model.polls.flatMap(({ statement, table }) =>
@@ -14,7 +14,7 @@ export const outboxPollOrder: OutboxRule = {
               file: statement.file,
               line: statement.line,
               subject: 'outbox',
-              message: `This read of '${table.title}' has no order: the database gives the rows as it likes, so that events of one aggregate overtake each other, and a row can wait for ever behind newer ones.`,
+              message: `This read of '${table.title}' has no order, so events of one aggregate overtake each other, and a row can wait for ever behind newer ones.`,
               fix: `Order by the time of the event, then by its id: ${wordsFor('order', statement, model)}`,
             },
           ],

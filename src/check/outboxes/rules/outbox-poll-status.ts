@@ -3,7 +3,7 @@ import { isDelay, isDone, isState, isTime, type Statement } from '../statement.j
 
 export const outboxPollStatus: OutboxRule = {
   id: 'outbox-poll-status',
-  title: 'A relay reads rows that were published already',
+  title: "The relay's query includes rows that were already published",
   severity: 'error',
   find: ({ polls, statements }) =>
     polls.flatMap(({ statement, table, relay }) => {

@@ -4,7 +4,7 @@ import { insertsOf } from './outbox-store-commits.js';
 
 export const outboxPublishBeside: OutboxRule = {
   id: 'outbox-publish-beside',
-  title: 'The event is stored, and published beside the outbox as well',
+  title: 'The event is stored, and also published directly',
   severity: 'warning',
   find: (model) => {
     const { units, polls, findings } = model;
@@ -25,7 +25,7 @@ export const outboxPublishBeside: OutboxRule = {
             file: direct.span.file,
             line: units.lineAt(direct.span.file, direct.span.start),
             subject: 'outbox' as const,
-            message: `'${unit.fact.name ?? 'the function'}' stores the event in the outbox and publishes one here, too: subscribers hear of it twice, and of a write that is rolled back.`,
+            message: `'${unit.fact.name ?? 'the function'}' stores the event in the outbox and publishes one here, too: subscribers receive it twice, and also if the write is rolled back.`,
             fix: 'Leave the publish to the relay. Until every subscriber has an inbox, publish after the commit, with the id of the stored event.',
           },
         ];

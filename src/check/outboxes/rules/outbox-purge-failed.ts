@@ -3,7 +3,7 @@ import { isState } from '../statement.js';
 
 export const outboxPurgeFailed: OutboxRule = {
   id: 'outbox-purge-failed',
-  title: 'The clean-up deletes events that were never published',
+  title: 'The purge deletes events that were never published',
   severity: 'error',
   find: ({ tables, statements }) =>
     statements.flatMap(({ verb, table, where, compared, file, line }) => {
@@ -21,7 +21,7 @@ export const outboxPurgeFailed: OutboxRule = {
           file,
           line,
           subject: 'outbox',
-          message: `This deletes ${what}: an event that could not be published yet, or that somebody was to look at, is gone, and nothing tells of it.`,
+          message: `This deletes ${what}: pending and failed events are lost without a trace.`,
           fix: "Delete what is sent only: add the state to the condition (status = 'sent'). Failed rows are for people.",
         },
       ];

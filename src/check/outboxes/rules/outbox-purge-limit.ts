@@ -2,7 +2,7 @@ import type { OutboxRule } from '../model.js';
 
 export const outboxPurgeLimit: OutboxRule = {
   id: 'outbox-purge-limit',
-  title: 'DELETE … LIMIT, which this database does not have',
+  title: 'The purge uses DELETE … LIMIT, which this database lacks',
   severity: 'error',
   find: ({ statements, databases }) =>
     databases.size === 0 || databases.has('mysql')

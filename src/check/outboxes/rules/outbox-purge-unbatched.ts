@@ -4,7 +4,7 @@ import { isMessageId } from '../tables.js';
 
 export const outboxPurgeUnbatched: OutboxRule = {
   id: 'outbox-purge-unbatched',
-  title: 'One DELETE for all old rows',
+  title: 'The purge deletes all old rows in one statement',
   severity: 'warning',
   find: ({ tables, statements }) =>
     statements.flatMap(({ verb, table, where, compared, isLimited, file, line }) => {
@@ -24,7 +24,7 @@ export const outboxPurgeUnbatched: OutboxRule = {
           line,
           subject: tables.find(({ name }) => name === table)?.role ?? 'outbox',
           message: `This deletes every old row of '${tables.find(({ name }) => name === table)?.title}' in one statement: after a busy week it holds its locks for minutes, fills the log of the database, and producers wait.`,
-          fix: 'Delete in batches by id: read some thousand ids of old rows, delete those, and go on until none is left.',
+          fix: 'Delete in batches by id: select a few thousand ids of old rows, delete those, and repeat until none is left.',
         },
       ];
     }),

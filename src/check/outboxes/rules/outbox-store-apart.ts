@@ -4,7 +4,7 @@ import { insertsOf, storesAlone } from './outbox-store-commits.js';
 
 export const outboxStoreApart: OutboxRule = {
   id: 'outbox-store-apart',
-  title: 'The event is stored outside of the transaction of the write',
+  title: "The event is stored outside the write's transaction",
   severity: 'error',
   find: (model) =>
     insertsOf(model).flatMap((statement) => {

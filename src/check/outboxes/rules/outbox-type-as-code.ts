@@ -5,7 +5,7 @@ import { isType, snake } from '../statement.js';
 
 export const outboxTypeAsCode: OutboxRule = {
   id: 'outbox-type-as-code',
-  title: 'A row of the outbox says which code runs',
+  title: 'The relay loads code that a row names',
   severity: 'error',
   find: ({ polls, units, facts }) =>
     polls.flatMap(({ statement, relay }) =>
@@ -29,7 +29,7 @@ export const outboxTypeAsCode: OutboxRule = {
                 subject: 'outbox' as const,
                 message:
                   'The type in the row picks the module or class: whoever can write a row runs code of their choice, and a class that is renamed breaks the rows that wait.',
-                fix: 'Look the type up in a list of the types that there are, and refuse others.',
+                fix: 'Look the type up in a list of known ones, and reject all others.',
               }));
         }),
     ),

@@ -6,7 +6,7 @@ import { specFor } from '../../../sql/tables.js';
 
 export const columnDefault: SchemaRule = {
   id: 'column-default',
-  title: 'A new row begins with a wrong value',
+  title: 'A column has the wrong default',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -5,7 +5,7 @@ import { specFor } from '../../../sql/tables.js';
 
 export const columnRequired: SchemaRule = {
   id: 'column-required',
-  title: 'A column that begins empty must be filled',
+  title: 'A column that starts as NULL is NOT NULL',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

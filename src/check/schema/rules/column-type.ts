@@ -6,7 +6,7 @@ import { specFor } from '../../../sql/tables.js';
 
 export const columnType: SchemaRule = {
   id: 'column-type',
-  title: 'A column has a type that the code does not write',
+  title: 'A column has an incompatible type',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const columnUnfilled: SchemaRule = {
   id: 'column-unfilled',
-  title: 'A column of your own refuses every row',
+  title: 'An added NOT NULL column makes every INSERT fail',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

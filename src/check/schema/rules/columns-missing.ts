@@ -19,7 +19,7 @@ export const columnsMissing: SchemaRule = {
     if (isAnother(table)) {
       return [
         {
-          message: `'${plainName(table)}' is another table than the ${table.role}, as its columns tell: leave it alone, and give ours a name of its own.`,
+          message: `'${plainName(table)}' has the columns of some other table: leave it alone, and give the ${table.role} another name.`,
           help: [`outboxify migration ${table.role} --table message_${table.role} --write`],
         },
       ];

@@ -12,7 +12,7 @@ const kinds: Readonly<Record<Dialect, RegExp>> = {
 
 export const inboxEventIdType: SchemaRule = {
   id: 'inbox-event-id-type',
-  title: 'The inbox keeps event ids as something other than uuid',
+  title: "The inbox's event_id is not a uuid",
   severity: 'error',
   roles: ['inbox'],
   find(table) {

@@ -6,7 +6,7 @@ import { plainName, sqlName, type Fault, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueCollation: SchemaRule = {
   id: 'inbox-unique-collation',
-  title: 'The inbox takes different consumers for one',
+  title: "The inbox's collation treats different consumer names as equal",
   severity: 'error',
   roles: ['inbox'],
   find(table) {
@@ -22,7 +22,7 @@ export const inboxUniqueCollation: SchemaRule = {
       .flatMap(({ column }) => (column === null ? [] : [column]));
     return [
       {
-        message: `The unique key '${index.name}' compares ${names} by a collation that is not by bytes: consumers that differ in case, accent or trailing spaces count as one, and the second one's messages are lost.`,
+        message: `The unique key '${index.name}' compares ${names} by a non-binary collation: consumers that differ in case, accent or trailing spaces count as one, and the second one's messages are lost.`,
         // The key follows its column; where the key has a collation of its own, the key is made anew.
         help:
           own.length > 0 && table.dialect === 'postgresql'

@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueDeferrable: SchemaRule = {
   id: 'inbox-unique-deferrable',
-  title: 'The unique key of the inbox is checked too late',
+  title: "The inbox's unique key is DEFERRABLE",
   severity: 'error',
   roles: ['inbox'],
   find(table) {

@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueHash: SchemaRule = {
   id: 'inbox-unique-hash',
-  title: 'The unique key of the inbox is a hash',
+  title: "The inbox's unique key is a hash, which lookups cannot use",
   severity: 'warning',
   roles: ['inbox'],
   find(table) {

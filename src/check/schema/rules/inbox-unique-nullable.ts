@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueNullable: SchemaRule = {
   id: 'inbox-unique-nullable',
-  title: 'A row of the inbox escapes the unique key',
+  title: "A column of the inbox's unique key allows NULL",
   severity: 'error',
   roles: ['inbox'],
   find(table) {
@@ -13,7 +13,7 @@ export const inboxUniqueNullable: SchemaRule = {
     const names = columns.map((name) => `'${name}'`).join(' and ');
     return [
       {
-        message: `${names} of '${plainName(table)}' may be NULL, and one NULL is never equal to another: such rows may be there any number of times.`,
+        message: `${names} of '${plainName(table)}' may be NULL, and one NULL is never equal to another: the unique key allows duplicates of such rows.`,
         help: mendingOf(table).requireKeys(table, columns),
       },
     ];

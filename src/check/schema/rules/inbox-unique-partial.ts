@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniquePartial: SchemaRule = {
   id: 'inbox-unique-partial',
-  title: 'The unique key of the inbox has a predicate',
+  title: "The inbox's unique key is a partial index",
   severity: 'error',
   roles: ['inbox'],
   find(table) {

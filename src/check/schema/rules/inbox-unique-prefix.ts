@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniquePrefix: SchemaRule = {
   id: 'inbox-unique-prefix',
-  title: 'The unique key of the inbox has the beginning of a column only',
+  title: "The inbox's unique key covers only a prefix of a column",
   severity: 'error',
   roles: ['inbox'],
   find(table) {
@@ -16,7 +16,7 @@ export const inboxUniquePrefix: SchemaRule = {
       .join(', ');
     return [
       {
-        message: `The unique key '${index.name}' compares ${names}: two consumers that begin alike count as one, and the second one's messages are lost.`,
+        message: `The unique key '${index.name}' compares ${names}: two consumers with the same prefix count as one, and the second one's messages are lost.`,
         help: mendingOf(table).replaceUnique(table, index),
         index: plainName(index),
       },

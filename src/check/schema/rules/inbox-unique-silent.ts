@@ -3,7 +3,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueSilent: SchemaRule = {
   id: 'inbox-unique-silent',
-  title: 'The unique key of the inbox does not refuse copies',
+  title: "The inbox's unique key replaces or ignores duplicates",
   severity: 'error',
   roles: ['inbox'],
   find(table) {

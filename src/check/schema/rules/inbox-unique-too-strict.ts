@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUniqueTooStrict: SchemaRule = {
   id: 'inbox-unique-too-strict',
-  title: 'A second unique key refuses what the inbox must take',
+  title: 'A second unique key rejects valid inbox rows',
   severity: 'error',
   roles: ['inbox'],
   find(table) {

@@ -4,7 +4,7 @@ import type { SchemaRule } from '../rule.js';
 
 export const inboxUniqueUnusable: SchemaRule = {
   id: 'inbox-unique-unusable',
-  title: 'The unique key of the inbox is INVALID',
+  title: "The inbox's unique key is INVALID",
   severity: 'error',
   roles: ['inbox'],
   find(table) {

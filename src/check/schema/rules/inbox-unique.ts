@@ -6,7 +6,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const inboxUnique: SchemaRule = {
   id: 'inbox-unique',
-  title: 'The inbox does not keep a message from being processed twice',
+  title: 'The inbox has no unique key on event and consumer',
   severity: 'error',
   roles: ['inbox'],
   find(table) {

@@ -5,7 +5,7 @@ import { indexName, tableSpecs } from '../../../sql/tables.js';
 
 export const indexDuplicate: SchemaRule = {
   id: 'index-duplicate',
-  title: 'Two indexes do the same',
+  title: 'Two indexes have the same columns',
   severity: 'warning',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -6,7 +6,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const indexLeftOver: SchemaRule = {
   id: 'index-left-over',
-  title: 'An index that failed to build was left behind',
+  title: 'A failed build left an INVALID index',
   severity: 'warning',
   roles: ['outbox', 'inbox'],
   find(table) {

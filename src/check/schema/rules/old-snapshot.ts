@@ -4,7 +4,7 @@ import type { DatabaseRule } from '../rule.js';
 
 export const oldSnapshot: DatabaseRule = {
   id: 'old-snapshot',
-  title: 'An old transaction keeps dead rows',
+  title: 'A long-running transaction keeps vacuum from removing dead rows',
   severity: 'warning',
   role: 'outbox',
   find(database) {

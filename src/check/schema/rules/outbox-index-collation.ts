@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndexCollation: SchemaRule = {
   id: 'outbox-index-collation',
-  title: 'The index of the relay sorts by another collation',
+  title: "The relay's index has another collation than its column",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndexOrder: SchemaRule = {
   id: 'outbox-index-order',
-  title: 'The index of the relay has another order',
+  title: "The relay's index has the wrong sort order",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndexPredicate: SchemaRule = {
   id: 'outbox-index-predicate',
-  title: 'The index of the relay leaves pending rows out',
+  title: "The relay's partial index excludes pending rows",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

@@ -5,7 +5,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndexSpare: SchemaRule = {
   id: 'outbox-index-spare',
-  title: 'A second index can lead the planner astray',
+  title: "The planner may prefer a slower index to the relay's",
   severity: 'warning',
   roles: ['outbox'],
   find(table) {
@@ -18,7 +18,7 @@ export const outboxIndexSpare: SchemaRule = {
         (index.predicate === null || (isImplied(index.predicate, table.dialect) && !isPendingOnly(index.predicate))),
     );
     return spare.map((index) => ({
-      message: `Index ${describeIndex(index)} has the order of the relay and not its status: when the planner takes it for the cheaper one, every poll reads past all that was sent.`,
+      message: `Index ${describeIndex(index)} sorts as the relay does, but lacks the status: if the planner chooses it, every poll reads past all sent rows.`,
       help: mendingOf(table).dropIndex(table, index),
       index: plainName(index),
     }));

@@ -5,7 +5,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndexUnusable: SchemaRule = {
   id: 'outbox-index-unusable',
-  title: 'The index of the relay is there and is not used',
+  title: "The planner cannot use the relay's index",
   severity: 'error',
   roles: ['outbox'],
   find(table) {
@@ -14,7 +14,7 @@ export const outboxIndexUnusable: SchemaRule = {
     const { index } = nearest;
     return [
       {
-        message: `Index '${index.name}' has the right keys and ${reason(index, table.kind === 'partitioned table')}: the planner passes it over, or it can't sort, and every poll reads the table.`,
+        message: `Index '${index.name}' has the right keys and ${reason(index, table.kind === 'partitioned table')}: the planner can't use it to sort, and every poll reads the table.`,
         help: mendingOf(table).reviveIndex(table, index),
         index: plainName(index),
       },

@@ -5,7 +5,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxIndex: SchemaRule = {
   id: 'outbox-index',
-  title: 'No index serves the relay',
+  title: "The outbox has no index for the relay's query",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

@@ -3,7 +3,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxOccurredAtNullable: SchemaRule = {
   id: 'outbox-occurred-at-nullable',
-  title: 'An event can have no time',
+  title: "The outbox's occurred_at allows NULL",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

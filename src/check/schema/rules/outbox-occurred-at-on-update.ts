@@ -4,7 +4,7 @@ import { isReset } from '../triggers.js';
 
 export const outboxOccurredAtOnUpdate: SchemaRule = {
   id: 'outbox-occurred-at-on-update',
-  title: 'The time of an event changes when its row does',
+  title: "Every UPDATE changes the outbox's occurred_at",
   severity: 'error',
   roles: ['outbox'],
   find(table) {
@@ -14,7 +14,7 @@ export const outboxOccurredAtOnUpdate: SchemaRule = {
     const by = triggers.length === 0 ? '' : `, by the trigger ${triggers.map(({ name }) => `'${name}'`).join(', ')}`;
     return [
       {
-        message: `'${plainName(table)}.occurred_at' is set anew by every UPDATE of its row${by}: an attempt that fails moves the event behind all others, and what is sent gets the time of sending.`,
+        message: `'${plainName(table)}.occurred_at' is reset by every UPDATE of its row${by}: an attempt that fails moves the event behind all others, and what is sent gets the time of sending.`,
         help: [
           ...(byColumn ? mendingOf(table).refineTime(table) : []),
           ...triggers.flatMap(({ name }) => mendingOf(table).dropTrigger(table, name)),

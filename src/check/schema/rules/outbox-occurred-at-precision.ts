@@ -8,7 +8,7 @@ const doctrineTimes = /^(?:timestamp\(0\) without time zone|datetime)$/;
 
 export const outboxOccurredAtPrecision: SchemaRule = {
   id: 'outbox-occurred-at-precision',
-  title: 'The times of events are too coarse to order them',
+  title: "The outbox's occurred_at is too coarse to order events",
   severity: 'warning',
   roles: ['outbox'],
   find(table) {

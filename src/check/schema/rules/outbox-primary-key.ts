@@ -4,7 +4,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxPrimaryKey: SchemaRule = {
   id: 'outbox-primary-key',
-  title: 'Two outbox rows can have one id',
+  title: 'The outbox has no primary key on id',
   severity: 'error',
   roles: ['outbox'],
   find(table) {

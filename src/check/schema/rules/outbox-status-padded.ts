@@ -19,7 +19,7 @@ export const outboxStatusPadded: SchemaRule = {
       return [];
     return [
       {
-        message: `'${plainName(table)}.status' is '${column.type}', which keeps 'pending' with spaces behind it: a statement that binds the status as text does not use the index, and code that reads it compares in vain.`,
+        message: `'${plainName(table)}.status' is '${column.type}', which pads 'pending' with spaces: a statement that binds the status as text does not use the index, and comparisons in your code fail.`,
         help: mendingOf(table).renewColumn(table, spec),
       },
     ];

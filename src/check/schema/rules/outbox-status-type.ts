@@ -8,7 +8,7 @@ const longest = 'pending';
 
 export const outboxStatusType: SchemaRule = {
   id: 'outbox-status-type',
-  title: 'The status is of a type that the relay does not ask for',
+  title: "The outbox's status is not text",
   severity: 'error',
   roles: ['outbox'],
   find(table) {

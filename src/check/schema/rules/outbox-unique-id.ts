@@ -5,7 +5,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const outboxUniqueId: SchemaRule = {
   id: 'outbox-unique-id',
-  title: 'The id of the outbox is unique, but not its primary key',
+  title: "The outbox's id is unique, but not its primary key",
   severity: 'warning',
   roles: ['outbox'],
   find(table) {

@@ -7,7 +7,7 @@ import { specFor } from '../../../sql/tables.js';
 
 export const outboxUniqueTooStrict: SchemaRule = {
   id: 'outbox-unique-too-strict',
-  title: 'A unique key refuses events',
+  title: 'A unique key rejects valid events',
   severity: 'error',
   roles: ['outbox'],
   find(table) {
@@ -24,7 +24,7 @@ export const outboxUniqueTooStrict: SchemaRule = {
       );
     });
     return refusing.map((index) => ({
-      message: `${index.isUnique ? 'Unique key' : 'The EXCLUDE constraint'} ${describeIndex(index)} lets only one event have these values: the next one fails, and the handler that stores it with it.`,
+      message: `${index.isUnique ? 'Unique key' : 'The EXCLUDE constraint'} ${describeIndex(index)} lets only one event have these values: storing the next one fails, and so does its handler.`,
       help: [...mendingOf(table).dropIndex(table, index), ...replacement(table, index)],
       index: plainName(index),
     }));

@@ -6,7 +6,7 @@ import { outboxTable } from '../../../sql/tables.js';
 
 export const outboxValueRefused: SchemaRule = {
   id: 'outbox-value-refused',
-  title: 'The outbox refuses what the relay writes',
+  title: 'A constraint rejects values that the relay writes',
   severity: 'error',
   roles: ['outbox'],
   find(table) {

@@ -4,7 +4,7 @@ import type { DatabaseRule } from '../rule.js';
 
 export const plannerSetting: DatabaseRule = {
   id: 'planner-setting',
-  title: 'The planner is told not to use an index',
+  title: 'A planner setting disables index scans',
   severity: 'warning',
   role: 'outbox',
   find(database) {

@@ -2,12 +2,12 @@ import type { ProbeRule } from '../rule.js';
 
 export const probeDeliveries: ProbeRule = {
   id: 'probe-deliveries',
-  title: 'The inbox is wrong about copies',
+  title: 'The inbox misjudges duplicates',
   severity: 'error',
   role: 'inbox',
   find({ mistakes }) {
     return mistakes.map((mistake) => ({
-      message: `The inbox was given messages and copies, and ${mistake}.`,
+      message: `The inbox was tested with messages and duplicates, and ${mistake}.`,
       help: ['outboxify migration inbox --write'],
     }));
   },

@@ -3,7 +3,7 @@ import type { ProbeRule } from '../rule.js';
 
 export const probeGenericPlan: ProbeRule = {
   id: 'probe-generic-plan',
-  title: 'The relay is slow once its plan is kept',
+  title: "The relay's query is slow with a generic plan",
   severity: 'error',
   role: 'outbox',
   find({ claims }) {

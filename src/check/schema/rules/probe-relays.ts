@@ -3,7 +3,7 @@ import type { ProbeRule } from '../rule.js';
 
 export const probeRelays: ProbeRule = {
   id: 'probe-relays',
-  title: "Two relays get into each other's way",
+  title: 'Two relays block each other',
   severity: 'error',
   role: 'outbox',
   find({ workers }) {

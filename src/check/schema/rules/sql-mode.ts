@@ -2,7 +2,7 @@ import type { DatabaseRule } from '../rule.js';
 
 export const sqlMode: DatabaseRule = {
   id: 'sql-mode',
-  title: 'Values that do not fit are cut',
+  title: 'The SQL mode silently truncates values',
   severity: 'error',
   role: 'inbox',
   find(database) {

@@ -2,7 +2,7 @@ import { plainName, sqlName, type SchemaRule } from '../rule.js';
 
 export const tableEngine: SchemaRule = {
   id: 'table-engine',
-  title: 'The table knows no transactions',
+  title: "The table's storage engine has no transactions",
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {
@@ -13,7 +13,7 @@ export const tableEngine: SchemaRule = {
         : 'a message counts as handled though its work was rolled back';
     return [
       {
-        message: `'${plainName(table)}' is kept by the engine ${table.engine}, which has no transactions: ${loss}.`,
+        message: `'${plainName(table)}' uses the engine ${table.engine}, which has no transactions: ${loss}.`,
         help: [`ALTER TABLE ${sqlName(table)} ENGINE = InnoDB`],
       },
     ];

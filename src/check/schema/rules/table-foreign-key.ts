@@ -5,7 +5,7 @@ import { inboxTable } from '../../../sql/tables.js';
 
 export const tableForeignKey: SchemaRule = {
   id: 'table-foreign-key',
-  title: 'Rows hang on those of another table',
+  title: 'A foreign key deletes or rejects rows of the outbox or inbox',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {
@@ -36,7 +36,5 @@ function harmOf(
   }
   // What the outbox says of an aggregate, the handler has just written. A column of your own may refer to what it likes.
   const isOurs = role === 'inbox' && columns.some((column) => inboxTable.columns.some(({ name }) => name === column));
-  return isOurs
-    ? `refuses messages that '${references}' knows nothing of: those of other services fail for ever`
-    : null;
+  return isOurs ? `refuses messages that '${references}' has no row for: those of other services always fail` : null;
 }

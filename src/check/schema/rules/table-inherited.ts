@@ -5,7 +5,7 @@ import { harmOf } from '../triggers.js';
 
 export const tableInherited: SchemaRule = {
   id: 'table-inherited',
-  title: 'Other tables inherit from it, without its keys',
+  title: "Child tables do not inherit the table's keys",
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -3,7 +3,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const tableKind: SchemaRule = {
   id: 'table-kind',
-  title: 'Something other than a table has its name',
+  title: 'The outbox or inbox is not an ordinary table',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

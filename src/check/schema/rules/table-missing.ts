@@ -4,7 +4,7 @@ import type { MissingTable } from '../live.js';
 /** The table does not resolve. It is reported by itself: there is nothing that another rule could look at. */
 export const tableMissing: Pick<SchemaRule, 'id' | 'title' | 'severity'> = {
   id: 'table-missing',
-  title: 'The table is not where the connection looks for it',
+  title: 'The connection cannot find the table',
   severity: 'error',
 };
 

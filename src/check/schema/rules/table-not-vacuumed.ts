@@ -2,7 +2,7 @@ import { plainName, sqlName, type SchemaRule } from '../rule.js';
 
 export const tableNotVacuumed: SchemaRule = {
   id: 'table-not-vacuumed',
-  title: 'Autovacuum passes the table over',
+  title: 'Autovacuum is turned off for the table',
   severity: 'warning',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -5,7 +5,7 @@ import { plainName, type SchemaRule } from '../rule.js';
 
 export const tablePartitionMissing: SchemaRule = {
   id: 'table-partition-missing',
-  title: 'No partition takes a row',
+  title: 'Some rows have no partition',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

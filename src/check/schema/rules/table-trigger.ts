@@ -4,7 +4,7 @@ import { harmOf, keepsRows } from '../triggers.js';
 
 export const tableTrigger: SchemaRule = {
   id: 'table-trigger',
-  title: 'A trigger changes or drops what is stored',
+  title: 'A trigger changes or drops stored rows',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

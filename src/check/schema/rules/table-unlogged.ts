@@ -2,7 +2,7 @@ import { plainName, sqlName, type SchemaRule } from '../rule.js';
 
 export const tableUnlogged: SchemaRule = {
   id: 'table-unlogged',
-  title: 'The table is emptied by a crash',
+  title: 'The table is UNLOGGED, so a crash empties it',
   severity: 'error',
   roles: ['outbox', 'inbox'],
   find(table) {

@@ -174,7 +174,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     removal: {
       choices: ['yes'],
-      about: 'The relay can add a job after another call has removed it.',
+      about: 'The code removes a job that the relay may add again afterwards.',
       example: ['await queue.remove(jobId);', "await queue.add('remind', data, { jobId });"],
     },
     mail: {
@@ -219,7 +219,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     commit: {
       choices: ['throw'],
-      about: "A 'catch' takes every failed write today, but the commit will fail outside it.",
+      about: "A 'catch' handles every failed write today, but a failed commit will be thrown outside it.",
       example: ['setInterval(async () => { try { await save(); } catch {} await publish(); }, 1000);'],
     },
     closed: {
@@ -242,7 +242,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     hook: {
       choices: ['before-commit'],
-      about: 'A hook of the ORM tells the outside of a write that has not committed yet.',
+      about: 'An ORM hook notifies another system of a write that has not committed yet.',
       example: ['Order.afterCreate((order) => search.index(order));'],
     },
     cache: {
@@ -268,7 +268,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     result: {
       choices: ['stand-in', 'none'],
       about:
-        "Code uses a result that is not there: the broker's answer before the commit, or that of a skipped duplicate.",
+        "The code uses a result that will not be available: the broker's answer before the commit, or that of a skipped duplicate.",
       example: ["return await queue.add('export', data);"],
     },
     confirm: {
@@ -278,7 +278,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     'send-mode': {
       choices: ['log', 'throw', 'background'],
-      about: 'Paths that publish the same message treat a failed send differently, and a scope has one way.',
+      about:
+        'Paths that publish the same message handle a failed send differently, but a scope has one setting for all.',
       example: ['if (isUrgent) await notify(order);', 'else notify(order).catch(log);'],
     },
     return: {
