@@ -152,7 +152,7 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
   const toRow = (write: Write): Row =>
-    effectRow(write, { read, home, text: `${writeText(write, kind)}${route(write)}` });
+    effectRow(write, { read, home, text: `${writeText(write, kind)}${callChain(write)}` });
   // A lost event's own writes are told first; one that comes later stands where it is.
   const isLater = (write: Write): boolean => kind === 'lost-event' && write.order === 'after';
   const writeRows = shown.filter((write) => !isLater(write)).map(toRow);
@@ -161,7 +161,7 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const publishRow = effectRow(publish, {
     read,
     home,
-    text: `published${publish.awaited ? '' : ', not awaited'}${publish.path.length === 0 ? '' : ` (${chain(publish)})`}`,
+    text: `published${publish.awaited ? '' : ', not awaited'}${callChain(publish)}`,
   });
   const crash: Row = {
     place: null,
@@ -242,17 +242,12 @@ function lineOf({ file, line }: Place, read: (file: string) => string | null): s
   return printable((read(file)?.split('\n')[line - 1] ?? '').trim());
 }
 
-/** ` (OrdersRepository.add → Repository.save, orders.repository.ts:19)`; nothing when the handler writes itself. */
-function route(write: Write): string {
-  if (write.path.length === 0) return '';
-  const call = write.receiver === null ? [] : [`${write.receiver.type}.${write.operation}`];
-  return ` (${chain(write, call)})`;
-}
-
-function chain(effect: PlacedEffect, last: readonly string[] = []): string {
-  const functions = [...effect.path.slice(1).map((site) => site.function), ...last];
+/** Returns ` (OrdersRepository.add, orders.repository.ts:19)` for an effect in a helper, and '' for one in the handler. */
+function callChain(effect: PlacedEffect): string {
+  if (effect.path.length === 0) return '';
+  const functions = effect.path.slice(1).map((site) => site.function);
   const where = `${nameOf(effect.file)}:${effect.line}`;
-  return printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`);
+  return ` (${printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`)})`;
 }
 
 function summary(result: ScanResult, { style }: PrettyOptions): string {
