@@ -94,6 +94,7 @@ export const migrationToolIds = [
   'mikro-orm',
   'drizzle',
   'node-pg-migrate',
+  'db-migrate',
   'dbmate',
   'goose',
   'flyway',

@@ -2,6 +2,8 @@ import type { NewFile } from '../core/outcome.js';
 import { biomeFormatter } from '../workspace/biome.js';
 import type { Change } from '../workspace/sink.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
+import { maxLineLength } from '../workspace/style-tools.js';
+import { columns, wrapComments } from './comment-width.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
@@ -13,7 +15,7 @@ import { findRuntimeAround } from '../workspace/shipped.js';
  */
 export async function formatChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
   const formatted: Change[] = [];
-  for (const change of changes) formatted.push(await formatChange(workspace, change));
+  for (const change of changes) formatted.push(withinMaxLength(workspace, await formatChange(workspace, change)));
   return formatted;
 }
 
@@ -27,6 +29,16 @@ async function formatChange(workspace: Workspace, change: Change): Promise<Chang
   } catch {
     return change; // a formatter that fails must not stop a rewrite that is proved without it
   }
+}
+
+/** A comment that moves into a callback is indented further, and may then fail the project's max-len. */
+function withinMaxLength(workspace: Workspace, change: Change): Change {
+  const { file, before, after } = change;
+  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return change;
+  const width = maxLineLength(workspace, file);
+  if (width === null) return change;
+  const tooLong = new Set(before.split('\n').flatMap((line) => (columns(line) > width ? line.trim() : [])));
+  return { ...change, after: wrapComments(file, after, width, (line) => tooLong.has(line.trim())) };
 }
 
 /** Formats generated files with the project's Prettier, except those of the run time, and marks them for its ESLint. */

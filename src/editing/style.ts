@@ -1,3 +1,4 @@
+import { maxLineLength } from '../workspace/style-tools.js';
 import type { Workspace } from '../workspace/workspace.js';
 
 /** How the text of one file is written, so that new lines look like the old ones. */
@@ -55,8 +56,13 @@ function indentOf(lines: readonly string[]): string {
   return ' '.repeat(best?.[0] ?? 2);
 }
 
-/** The `printWidth` of the nearest Prettier configuration that is plain JSON; 80 when Prettier says nothing, 100 without Prettier. */
+/** Returns the width of new lines: Prettier's, unless ESLint allows less. */
 export function printWidth(workspace: Workspace, file: string): number {
+  return Math.min(prettierWidth(workspace, file), maxLineLength(workspace, file) ?? Infinity);
+}
+
+/** The `printWidth` of the nearest Prettier configuration that is plain JSON; 80 when Prettier says nothing, 100 without Prettier. */
+function prettierWidth(workspace: Workspace, file: string): number {
   for (const directory of directoriesUp(file)) {
     const manifest = parseJson(workspace.read(`${directory}package.json`));
     const configured =

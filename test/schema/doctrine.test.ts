@@ -101,7 +101,7 @@ class Version${version} extends GuardedMigration
       {
         $this->abortIf(!$this->connection->getDatabasePlatform() instanceof PostgreSQLPlatform, 'This migration is written for PostgreSQL.');
 
-        // UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.
+        // The primary key decides which of two deliveries does the work.
         $this->addSql('CREATE TABLE inbox (event_id UUID NOT NULL, consumer VARCHAR(190) NOT NULL, message_type VARCHAR(255) DEFAULT NULL, processed_at TIMESTAMP(0) WITHOUT TIME ZONE DEFAULT CURRENT_TIMESTAMP NOT NULL, duplicates INT DEFAULT 0 NOT NULL, last_duplicate_at TIMESTAMP(0) WITHOUT TIME ZONE DEFAULT NULL, PRIMARY KEY (event_id, consumer)) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 1000)');
       }
 

@@ -61,7 +61,7 @@ describe('options of the table', () => {
     });
     expect(text).toContain('CREATE TABLE "messaging"."order_events" (');
     expect(text).toContain('CONSTRAINT "order_events_pk" PRIMARY KEY ("id")');
-    expect(text).toContain(
+    expect(text.replace(/\s+/g, ' ')).toContain(
       'CREATE INDEX "order_events_waiting" ON "messaging"."order_events" ("status", "occurred_at", "available_at")',
     );
     expect(JSON.parse(read('outboxify.json'))).toEqual({
@@ -163,8 +163,8 @@ describe('options of the table', () => {
     expect(text).toMatch(
       /"aggregatetype" character varying\(255\) NOT NULL,\s+"aggregateid" character varying\(255\) NOT NULL,\s+"type" character varying\(255\) NOT NULL,\s+"payload" jsonb NOT NULL/,
     );
-    expect(text).toContain(`("status", "occurred_at", "available_at") WHERE status <> 'sent'`);
-    expect(text).toContain('fillfactor = 90, autovacuum_vacuum_scale_factor = 0.01');
+    expect(text.replace(/\s+/g, ' ')).toContain(`("status", "occurred_at", "available_at") WHERE status <> 'sent'`);
+    expect(text.replace(/\s+/g, ' ')).toContain('fillfactor = 90, autovacuum_vacuum_scale_factor = 0.01');
     expect(outcome.files.map((file) => file.path)).not.toContain('outboxify.json');
   });
 

@@ -52,7 +52,7 @@ describe('Prisma', () => {
     };
     expect(written(plan({ 'prisma/schema.prisma': `${datasource()}\n${orders}`, ...history }))).toMatchInlineSnapshot(`
       {
-        "prisma/migrations/20250615150640_create_inbox/migration.sql": "-- UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.
+        "prisma/migrations/20250615150640_create_inbox/migration.sql": "-- The primary key decides which of two deliveries does the work.
       CREATE TABLE "inbox" (
         "event_id" uuid NOT NULL,
         "consumer" character varying(190) NOT NULL,

@@ -94,7 +94,30 @@ describe('the tool of a project', () => {
 
   it('is not taken for Sequelize where db-migrate runs the folder', () => {
     const files = { 'package.json': manifest(['sequelize', 'db-migrate', 'pg']), 'index.js': '' };
-    expect(refused(plan(files))).toEqual(['no-migration-tool']);
+    const [[file, text] = []] = Object.entries(written(plan(files)));
+    expect([file, text]).toEqual(['migrations/20250615150640-create-outbox.js', expect.stringContaining('db.runSql(')]);
+  });
+
+  it.each([
+    [{ '.db-migraterc': '{ "migrations-dir": "db/changes" }' }, {}],
+    [{}, { up: 'db-migrate up --migrations-dir db/changes' }],
+    [{ 'db/changes/20240101000000-first.js': 'exports.up = (db) => db.dropTable("old");\n' }, {}],
+  ])('is db-migrate in the folder that it runs: %j %j', (files, scripts) => {
+    const dependencies = { 'db-migrate': '^0.11.0', pg: '^8.0.0' };
+    const planned = plan({ 'package.json': JSON.stringify({ dependencies, scripts }), 'index.js': '', ...files });
+    expect(Object.keys(written(planned))).toEqual(['db/changes/20250615150640-create-outbox.js']);
+  });
+
+  it.each([
+    [{}, "'knex migrate:latest'"],
+    [{ 'migrate:make': 'knex migrate:make', 'db:migrate': 'knex migrate:latest' }, "'npm run db:migrate'"],
+    [{ migrate: 'knex migrate:rollback && knex migrate:latest' }, "'knex migrate:latest'"],
+    [{ migrate: 'knex migrate:latest --env production' }, "'knex migrate:latest'"],
+  ])('is run by a script of the project that only migrates: %j', (scripts, command) => {
+    const dependencies = { knex: '^3.0.0', pg: '^8.0.0' };
+    expect(plan({ 'package.json': JSON.stringify({ dependencies, scripts }) }).howToMigrate).toBe(
+      `run the migration with ${command}`,
+    );
   });
 
   it('is said to need an entry if an index lists the migrations', () => {
@@ -396,17 +419,22 @@ describe('the text', () => {
         "src/db/20250615150640_create_inbox.ts": "import type { Knex } from 'knex'
 
       export async function up(knex: Knex): Promise<void> {
-          // UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.
+          // The primary key decides which of two deliveries does the work.
           await knex.raw(\`
               CREATE TABLE "inbox" (
                   "event_id" uuid NOT NULL,
                   "consumer" character varying(190) NOT NULL,
                   "message_type" character varying(255),
-                  "processed_at" timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+                  "processed_at" timestamp with time zone NOT NULL
+                      DEFAULT clock_timestamp(),
                   "duplicates" integer NOT NULL DEFAULT 0,
                   "last_duplicate_at" timestamp with time zone,
-                  CONSTRAINT "uq_inbox_event_consumer" PRIMARY KEY ("event_id", "consumer")
-              ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 1000)
+                  CONSTRAINT "uq_inbox_event_consumer"
+                      PRIMARY KEY ("event_id", "consumer")
+              ) WITH (
+                  autovacuum_vacuum_scale_factor = 0.02,
+                  autovacuum_vacuum_threshold = 1000
+              )
           \`)
       }
 
@@ -429,13 +457,17 @@ describe('the text', () => {
           await knex.raw(\`
             CREATE TABLE outbox (
               id binary(16) NOT NULL,
-              aggregate_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
-              aggregate_id varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
-              message_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
+              aggregate_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT
+                NULL,
+              aggregate_id varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT
+                NULL,
+              message_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT
+                NULL,
               payload json NOT NULL,
               occurred_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
               available_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
-              status varchar(16) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT 'pending',
+              status varchar(16) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
+                DEFAULT 'pending',
               attempts int NOT NULL DEFAULT 0,
               last_error text NULL,
               sent_at datetime(6) NULL,
@@ -443,7 +475,10 @@ describe('the text', () => {
               PRIMARY KEY (id)
             ) ENGINE=InnoDB
           \`);
-          await knex.raw(\`CREATE INDEX idx_outbox_status_time ON outbox (status, occurred_at, available_at)\`);
+          await knex.raw(\`
+            CREATE INDEX idx_outbox_status_time
+              ON outbox (status, occurred_at, available_at)
+          \`);
         };
 
         /** @param {import("knex").Knex} knex */
@@ -459,31 +494,36 @@ describe('the text', () => {
   it('of Sequelize is an object for its own command, and exports for Umzug', () => {
     expect(written(plan({ 'package.json': manifest(['sequelize', 'sequelize-cli', 'pg']) }, { role: 'inbox' })))
       .toMatchInlineSnapshot(`
-      {
-        "migrations/20250615150640-create-inbox.js": "module.exports = {
-        async up(queryInterface) {
-          // UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.
-          await queryInterface.sequelize.query(\`
-            CREATE TABLE "inbox" (
-              "event_id" uuid NOT NULL,
-              "consumer" character varying(190) NOT NULL,
-              "message_type" character varying(255),
-              "processed_at" timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
-              "duplicates" integer NOT NULL DEFAULT 0,
-              "last_duplicate_at" timestamp with time zone,
-              CONSTRAINT "uq_inbox_event_consumer" PRIMARY KEY ("event_id", "consumer")
-            ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 1000)
-          \`);
-        },
+        {
+          "migrations/20250615150640-create-inbox.js": "module.exports = {
+          async up(queryInterface) {
+            // The primary key decides which of two deliveries does the work.
+            await queryInterface.sequelize.query(\`
+              CREATE TABLE "inbox" (
+                "event_id" uuid NOT NULL,
+                "consumer" character varying(190) NOT NULL,
+                "message_type" character varying(255),
+                "processed_at" timestamp with time zone NOT NULL
+                  DEFAULT clock_timestamp(),
+                "duplicates" integer NOT NULL DEFAULT 0,
+                "last_duplicate_at" timestamp with time zone,
+                CONSTRAINT "uq_inbox_event_consumer"
+                  PRIMARY KEY ("event_id", "consumer")
+              ) WITH (
+                autovacuum_vacuum_scale_factor = 0.02,
+                autovacuum_vacuum_threshold = 1000
+              )
+            \`);
+          },
 
-        async down(queryInterface) {
-          // Messages that are delivered again are processed again.
-          await queryInterface.sequelize.query(\`DROP TABLE "inbox"\`);
-        },
-      };
-      ",
-      }
-    `);
+          async down(queryInterface) {
+            // Messages that are delivered again are processed again.
+            await queryInterface.sequelize.query(\`DROP TABLE "inbox"\`);
+          },
+        };
+        ",
+        }
+      `);
     expect(
       Object.values(written(plan({ 'package.json': manifest(['sequelize', 'umzug', 'pg']) }, { role: 'inbox' })))[0],
     ).toContain('exports.up = async ({ context: queryInterface }) => {');
@@ -497,7 +537,7 @@ describe('the text', () => {
     expect(written(plan(files, { role: 'inbox' }))).toMatchInlineSnapshot(`
       {
         "migrations/1750000000000_create-inbox.sql": "-- Up Migration
-      -- UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.
+      -- The primary key decides which of two deliveries does the work.
       CREATE TABLE "inbox" (
         "event_id" uuid NOT NULL,
         "consumer" character varying(190) NOT NULL,

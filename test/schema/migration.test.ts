@@ -137,7 +137,7 @@ describe('the migration of the outbox', () => {
         name = 'CreateOutbox1750000000000';
 
         public async up(queryRunner: QueryRunner): Promise<void> {
-          // The index serves the relay; vacuum has to keep up with rows that live for seconds.
+          // The index serves the relay. Rows live for seconds, so vacuum often.
           await queryRunner.query(\`
             CREATE TABLE "outbox" (
               "id" uuid NOT NULL,
@@ -145,17 +145,27 @@ describe('the migration of the outbox', () => {
               "aggregate_id" character varying(255) NOT NULL,
               "message_type" character varying(255) NOT NULL,
               "payload" jsonb NOT NULL,
-              "occurred_at" timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
-              "available_at" timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+              "occurred_at" timestamp with time zone NOT NULL
+                DEFAULT clock_timestamp(),
+              "available_at" timestamp with time zone NOT NULL
+                DEFAULT clock_timestamp(),
               "status" character varying(16) NOT NULL DEFAULT 'pending',
               "attempts" integer NOT NULL DEFAULT 0,
               "last_error" text,
               "sent_at" timestamp with time zone,
               "delivery" jsonb,
               CONSTRAINT "pk_outbox" PRIMARY KEY ("id")
-            ) WITH (fillfactor = 70, autovacuum_vacuum_scale_factor = 0.01, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_cost_delay = 0)
+            ) WITH (
+              fillfactor = 70,
+              autovacuum_vacuum_scale_factor = 0.01,
+              autovacuum_vacuum_threshold = 1000,
+              autovacuum_vacuum_cost_delay = 0
+            )
           \`);
-          await queryRunner.query(\`CREATE INDEX "idx_outbox_status_time" ON "outbox" ("status", "occurred_at", "available_at")\`);
+          await queryRunner.query(\`
+            CREATE INDEX "idx_outbox_status_time"
+              ON "outbox" ("status", "occurred_at", "available_at")
+          \`);
         }
 
         public async down(queryRunner: QueryRunner): Promise<void> {
@@ -177,7 +187,7 @@ describe('the migration of the outbox', () => {
       '',
       'export class CreateOutbox1750000000000 implements MigrationInterface {',
       '    async up(queryRunner: QueryRunner): Promise<void> {',
-      '        // The index serves the relay; vacuum has to keep up with rows that live for seconds.',
+      '        // The index serves the relay. Rows live for seconds, so vacuum often.',
       '        await queryRunner.query(`',
     ]);
   });
@@ -202,7 +212,7 @@ describe('the migration of the outbox', () => {
   it('has the names of the configuration, and those of keys and index with them', () => {
     const { text } = migrationOf(plan({}, { tables: { outbox: 'order_events', schema: 'messaging' } }));
     expect(text).toContain('CREATE TABLE "messaging"."order_events" (');
-    expect(text).toContain(
+    expect(text.replace(/\s+/g, ' ')).toContain(
       'CREATE INDEX "idx_order_events_status_time" ON "messaging"."order_events" ("status", "occurred_at", "available_at")',
     );
   });
@@ -344,8 +354,9 @@ describe('the entity', () => {
       "import { Column, Entity, PrimaryColumn } from 'typeorm';
 
       /**
-       * A message that a consumer has processed. Declared so that \`migration:generate\` leaves table, key and index as they are;
-       * rows are written by SQL, never through this entity.
+       * A message that a consumer has processed.
+       * Declared so that \`migration:generate\` leaves table, key and index alone.
+       * Rows are written by SQL, never through this entity.
        */
       @Entity({ name: 'inbox' })
       export class InboxMessage {
@@ -377,8 +388,9 @@ describe('the entity', () => {
         "const { EntitySchema } = require('typeorm');
 
         /**
-         * An event that waits for the relay, or was published. Declared so that \`migration:generate\` leaves table, key and index as they are;
-         * rows are written by SQL, never through this entity.
+         * An event that waits for the relay, or was published.
+         * Declared so that \`migration:generate\` leaves table, key and index alone.
+         * Rows are written by SQL, never through this entity.
          */
         module.exports = new EntitySchema({
           name: 'OutboxMessage',

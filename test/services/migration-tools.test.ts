@@ -126,6 +126,13 @@ const tools: readonly Tool[] = [
     },
   },
   {
+    id: 'db-migrate',
+    dialects: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
+    files: { 'package.json': manifest({ 'db-migrate': '^0.11.0', sequelize: '^6.37.0' }) },
+    up: async (root, at) => runAsDbMigrate(root, at, 'up'),
+    down: async (root, at) => runAsDbMigrate(root, at, 'down'),
+  },
+  {
     id: 'dbmate',
     dialects: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
     files: { 'package.json': manifest({ dbmate: '^2.0.0' }) },
@@ -187,29 +194,28 @@ async function withoutIndex(at: Target): Promise<void> {
 describe.skipIf(!postgres.available)(
   'the index of a table that is in use, made without a transaction by the real tool',
   () => {
-    it.each(tools.filter(({ id, dialects }) => dialects.includes('postgresql') && id !== 'kysely'))(
-      '$id',
-      async (tool) => {
-        const at = await target('postgresql');
-        const rules = async (): Promise<readonly string[]> =>
-          (await checkUrl(at.url, defaultTables, ['outbox'])).problems.map(({ rule }) => rule);
-        await withoutIndex(at);
-        expect(await rules()).toEqual(['outbox-index-unusable']);
-        const root = temporaryProject(tool.files);
-        expect(
-          await runMigration(
-            { cwd: root, table: 'outbox', write: true, quiet: true, format: 'json', db: at.url, concurrently: true },
-            () => 1_750_000_000_000,
-          ),
-        ).toBe(0);
-        await tool.up(root, at);
-        expect(await rules()).toEqual([]);
-        await tool.down(root, at);
-        expect(await rules()).toEqual(['outbox-index']);
-        await tool.up(root, at);
-        expect(await rules()).toEqual([]);
-      },
-    );
+    it.each(
+      tools.filter(({ id, dialects }) => dialects.includes('postgresql') && !['kysely', 'db-migrate'].includes(id)),
+    )('$id', async (tool) => {
+      const at = await target('postgresql');
+      const rules = async (): Promise<readonly string[]> =>
+        (await checkUrl(at.url, defaultTables, ['outbox'])).problems.map(({ rule }) => rule);
+      await withoutIndex(at);
+      expect(await rules()).toEqual(['outbox-index-unusable']);
+      const root = temporaryProject(tool.files);
+      expect(
+        await runMigration(
+          { cwd: root, table: 'outbox', write: true, quiet: true, format: 'json', db: at.url, concurrently: true },
+          () => 1_750_000_000_000,
+        ),
+      ).toBe(0);
+      await tool.up(root, at);
+      expect(await rules()).toEqual([]);
+      await tool.down(root, at);
+      expect(await rules()).toEqual(['outbox-index']);
+      await tool.up(root, at);
+      expect(await rules()).toEqual([]);
+    });
 
     it('is refused where the tool has no way to', async () => {
       const at = await target('postgresql');
@@ -298,6 +304,15 @@ async function dbmate(root: string, at: Target, command: 'up' | 'rollback'): Pro
     [require.resolve('dbmate').replace(/dist\/.*$/, 'dist/cli.js'), '--no-dump-schema', '--url', url, command],
     { cwd: root },
   );
+}
+
+/** db-migrate is not among the test tools. It requires each script in the order of the names, and passes it `runSql`. */
+async function runAsDbMigrate(root: string, at: Target, way: 'up' | 'down'): Promise<void> {
+  const names = readdirSync(path.join(root, 'migrations')).sort();
+  for (const name of way === 'up' ? names : names.reverse()) {
+    expect(name).toMatch(/^\d{14}-[^.]+\.js$/);
+    await require(path.join(root, 'migrations', name))[way]({ runSql: (sql: string) => at.run(sql) });
+  }
 }
 
 async function runFiles(root: string, at: Target, ending: string, isReversed = false): Promise<void> {

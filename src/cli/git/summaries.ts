@@ -64,18 +64,22 @@ export function migrationSummary(
   {
     isNew,
     notes = [],
-    command,
+    howToMigrate,
+    edits = () => [],
     runtime,
   }: {
     readonly runtime?: string | undefined;
     readonly isNew: boolean;
-    readonly command?: string;
+    readonly howToMigrate?: string;
+    /** What changes in the team's own code. */
+    readonly edits?: (quote: (text: string) => string) => readonly string[];
     readonly notes?: readonly string[];
   },
 ): Description {
   const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
   const description = summary(subject, `${table}-table-${service}`, (quote) => [
     `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
+    ...edits(quote),
     ...(runtime === undefined
       ? []
       : [
@@ -84,7 +88,7 @@ export function migrationSummary(
     'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
     ...notes,
   ]);
-  return { ...description, toDo: command === undefined ? [] : [`Before you deploy a rewrite: ${command}`] };
+  return { ...description, toDo: howToMigrate === undefined ? [] : [`Before you deploy a rewrite, ${howToMigrate}.`] };
 }
 
 /** Of the wizard's set-up. Without a service, that is only of files of the whole project. */

@@ -35,6 +35,7 @@ import { inImportedLayout } from '../../generate/legacy/flat-imports.js';
 import { analyseProject } from '../analyse.js';
 import { hasOpenOrm, withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { withJoin } from './join.js';
+import { describeEdits, nextSteps, report } from './report.js';
 import { withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from '../../generate/set-up/plan.js';
 import { checkSymfonyCode } from '../../generate/set-up/symfony.js';
@@ -153,7 +154,8 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             withDeploySteps(
               migrationSummary(options.table, service.name, {
                 isNew: !plan.isThere,
-                command: plan.command,
+                howToMigrate: plan.howToMigrate,
+                edits: (quote) => describeEdits(plan, service, quote),
                 notes: compiler.followUps.map(({ message }) => message),
                 runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
               }),
@@ -175,7 +177,11 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     options,
     service,
     outcome,
-    next: withFileNames(nextSteps(options.table, plan, service), codeStyleOf(context.workspace, service)),
+    edits: describeEdits(plan, service, (text) => `'${text}'`),
+    next: withFileNames(
+      nextSteps(options.table, plan, service, { isOnlyService: among.length === 1 }),
+      codeStyleOf(context.workspace, service),
+    ),
   });
   const hasConflict = outcome.reasons.some((reason) => reason.code === 'conflict');
   return outcome.outcome === 'refused' || hasConflict ? exitCode.findings : exitCode.ok;
@@ -296,54 +302,4 @@ function chooseService({ workspace, config }: CommandContext, name: string | und
       hint: nameOne(services),
     });
   return service;
-}
-
-interface Result {
-  readonly options: MigrationOptions;
-  readonly service: ServiceConfig;
-  readonly outcome: ChangeOutcome;
-  /** What to do when the files are written. */
-  readonly next: string;
-}
-
-function report({ out }: CommandContext, { options, service, outcome, next }: Result): void {
-  if (options.format === 'json') {
-    out.print(JSON.stringify(outcome, null, 2));
-    return;
-  }
-  switch (outcome.outcome) {
-    case 'refused':
-      out.print('Nothing is written.');
-      printReasons(outcome.reasons, out.print);
-      return;
-    case 'nothing-to-do':
-      out.print(`The ${options.table} of '${service.name}' has its migration already; nothing to do.`);
-      printReasons(outcome.reasons, out.note);
-      return;
-    case 'dry-run':
-      out.print(outcome.patch.replace(/\n$/, ''));
-      break;
-    case 'written':
-      for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
-  }
-  printReasons(outcome.reasons, out.note);
-  out.note(outcome.outcome === 'dry-run' ? "Run it again with '--write' to have these files." : next);
-}
-
-function printReasons(reasons: readonly Reason[], print: (text: string) => void): void {
-  for (const { code, message } of reasons) print(`  ${code}  ${message}`);
-}
-
-function nextSteps(
-  table: MigrationOptions['table'],
-  { command, followUps, code: files }: MigrationPlan,
-  { orm, outbox, runtime }: ServiceConfig,
-): string {
-  const check = "'outboxify check --db <url>'";
-  if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}, then ${check}.`;
-  if (table === 'inbox') return `Next: ${command}, ${check}, then 'outboxify inbox <subscriber>'.`;
-  // Without withOutbox, the codemods are written for TypeORM.
-  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
-    return `Next: ${command}, ${check}, then call 'store' of ${outbox}${runtime === undefined ? '/store.ts' : ''} in the transaction that saves, and name the type in routes.ts.`;
-  return `Next: ${command}, ${check}, then 'outboxify rewrite <handler> --to dual-publish'.`;
 }

@@ -40,6 +40,9 @@ export async function withJoin(
     ...plan,
     changes: chain([...plan.changes, ...added], changes),
     code: [...plan.code, ...more],
+    joinedIn: changes
+      .filter(({ before, after }) => before !== null && /\bjoinPool\b/.test(after ?? ''))
+      .map(({ file }) => file),
     followUps: [...plan.followUps, ...notes],
   };
 }

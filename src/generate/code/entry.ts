@@ -16,9 +16,9 @@ export interface Exported {
   readonly names: readonly string[];
 }
 
-const HEAD = '// The application imports the outbox from here. Each rewrite by outboxify adds what it needs.\n';
+const HEAD = '// The application imports the outbox from here.\n// Each rewrite by outboxify adds what it needs.\n';
 const ROUTES = '// Routes, in alphabetical order.';
-const SLOTS = ' The comments keep the lines of different branches apart, so that they merge.';
+const SLOTS = '\n// The comments keep the lines of different branches apart, so they merge.';
 const SLOT = /^\/\/ ([a-z\d-]+)\r?\n/gm;
 const MAX_SLOTS = 24;
 

@@ -57,7 +57,8 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
   );
   const metadata = imports?.parent;
-  const provider = `{ provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
+  const fields = [`provide: ${quoted(style, 'OUTBOX_POOL')}`, `inject: [${token.text}]`, 'useFactory: joinPool'];
+  const provider = `{ ${fields.join(', ')} }`;
   edits.need(file, token.text.replace(/\(.*/, ''), token.package);
   if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
     // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.
@@ -71,10 +72,20 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
   const commentAt = (node: ts.Node): string =>
     gapBefore(node) === ' ' ? '' : `// OUTBOX_POOL lets queries join the outbox's transaction.${gapBefore(node)}`;
+  /** Returns the provider for a line that begins at the indentation of `node`, plus `depth` levels. */
+  const providerAt = (node: ts.Node, depth: number): string => {
+    const margin = `${style.eol}${indentAt(text, node.getStart())}${style.indent.repeat(depth)}`;
+    return `{${fields.map((field) => `${margin}${style.indent}${field}`).join(',')}${style.trailingComma}${margin}}`;
+  };
+  const listAt = (node: ts.Node): string => {
+    const gap = gapBefore(node);
+    if (gap === ' ' || `${gap}providers: [${provider}],`.length <= style.width) return `[${provider}]`;
+    return `[${gap}${style.indent}${providerAt(node, 1)}${style.trailingComma}${gap}]`;
+  };
   const providers = metadata.properties.find((each) => keyOf(each) === 'providers');
   const list = providers !== undefined && ts.isPropertyAssignment(providers) ? providers.initializer : undefined;
   if (providers === undefined)
-    return edits.insert(file, imports.end, `,${gapBefore(imports)}${commentAt(imports)}providers: [${provider}]`);
+    return edits.insert(file, imports.end, `,${gapBefore(imports)}${commentAt(imports)}providers: ${listAt(imports)}`);
   // A comment that is there may be a linter's directive for the next line.
   const start = ts.getLeadingCommentRanges(text, providers.pos)?.[0]?.pos ?? providers.getStart();
   edits.insert(file, start, commentAt(providers));
@@ -82,6 +93,11 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   if (!ts.isArrayLiteralExpression(list))
     return edits.replace(file, { start: list.getStart(), end: list.end }, `[...${list.getText()}, ${provider}]`);
   const last = list.elements.at(-1);
-  if (last === undefined) edits.insert(file, list.elements.pos, provider);
-  else edits.insert(file, last.end, `,${gapBefore(last)}${provider}`);
+  if (last === undefined)
+    return list.getFullText().includes('/')
+      ? edits.insert(file, list.elements.pos, provider)
+      : edits.replace(file, { start: list.getStart(), end: list.end }, listAt(providers));
+  const gap = gapBefore(last);
+  const isTooWide = gap !== ' ' && `${gap}${provider},`.length > style.width;
+  edits.insert(file, last.end, `,${gap}${isTooWide ? providerAt(last, 0) : provider}`);
 }

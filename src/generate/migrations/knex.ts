@@ -16,7 +16,7 @@ export const knexTool: MigrationTool = {
   title: 'Knex',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: everyOption,
-  command: 'knex migrate:latest',
+  runWith: "'knex migrate:latest'",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find(project) {
     if (!project.dependencies.has('knex') && !project.dependencies.has('objection')) return null;

@@ -17,7 +17,7 @@ export const kyselyTool: MigrationTool = {
     ...everyOption,
     concurrently: "Kysely runs all new migrations in one transaction, and a migration can't leave it",
   },
-  command: 'kysely migrate latest, or your migrator script',
+  runWith: "'kysely migrate latest' or your migrator script",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find: (project) => (project.dependencies.has('kysely') ? foundIn(project, null, isOne, 'migrations') : null),
   write({ title, now, up, down, notes }, found, project) {

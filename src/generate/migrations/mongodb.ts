@@ -135,7 +135,11 @@ export function writeCreation(
     ...(isTypeScript
       ? [`import type { ${type} } from ${quote(through === 'mongoose' ? through : 'mongodb')}${end}`, '']
       : []),
-    `/** Makes the collection with its indexes; what is there stays. Call it when the service starts: \`await ${name}(${through === 'typeorm' && isTypeScript ? `${creationArguments.typeorm} as never` : creationArguments[through]})\`. */`,
+    '/**',
+    ' * Creates the collection and its indexes, unless they exist.',
+    ' * Call it when the service starts:',
+    ` * \`await ${name}(${through === 'typeorm' && isTypeScript ? `${creationArguments.typeorm} as never` : creationArguments[through]})\``,
+    ' */',
     isEsm
       ? `export async function ${name}(db${isTypeScript ? `: ${type}` : ''})${isTypeScript ? ': Promise<void>' : ''} {`
       : `exports.${name} = async function (db) {`,

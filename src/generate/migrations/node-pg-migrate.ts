@@ -13,7 +13,7 @@ export const nodePgMigrateTool: MigrationTool = {
   title: 'node-pg-migrate',
   databases: ['postgresql'],
   options: everyOption,
-  command: 'node-pg-migrate up',
+  runWith: "'node-pg-migrate up'",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find: (project) => (project.dependencies.has('node-pg-migrate') ? foundIn(project, null, isOne, 'migrations') : null),
   write({ title, now, up, down, notes, isTransactional }, found, project) {

@@ -1,3 +1,5 @@
+import { wrapComments } from '../../editing/comment-width.js';
+import { dbMigrateTool } from './db-migrate.js';
 import { doctrineTool } from './doctrine/tool.js';
 import { drizzleTool } from './drizzle/index.js';
 import { knexTool } from './knex.js';
@@ -5,6 +7,7 @@ import { kyselyTool } from './kysely.js';
 import { mikroOrmTool } from './mikro-orm/index.js';
 import { nodePgMigrateTool } from './node-pg-migrate.js';
 import { prismaTool } from './prisma/index.js';
+import { WIDTH } from './script.js';
 import { sequelizeTool } from './sequelize.js';
 import { dbmateTool, flywayTool, gooseTool, numberedTool, pairsTool } from './sql-files.js';
 import type { MigrationTool } from './tool.js';
@@ -21,19 +24,22 @@ export const migrationTools: readonly MigrationTool[] = [
   mikroOrmTool,
   drizzleTool,
   nodePgMigrateTool,
+  dbMigrateTool,
   dbmateTool,
   gooseTool,
   flywayTool,
   pairsTool,
   numberedTool,
-].map(withLineEnds);
+].map(withTidyFiles);
 
-/** The tool, with the line ends of the newest migration in what it writes. */
-function withLineEnds(tool: MigrationTool): MigrationTool {
+/** What the tool writes gets comments of the usual width, and the line ends of the newest migration. */
+function withTidyFiles(tool: MigrationTool): MigrationTool {
   return {
     ...tool,
     write(migration, found, project) {
-      const files = tool.write(migration, found, project);
+      const files = tool
+        .write(migration, found, project)
+        .map(({ file, content }) => ({ file, content: wrapComments(file, content, WIDTH) }));
       return found.files.at(-1)?.text.includes('\r\n') === true
         ? files.map(({ file, content }) => ({ file, content: content.replace(/\r?\n/g, '\r\n') }))
         : files;

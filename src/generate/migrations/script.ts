@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { columns } from '../../editing/comment-width.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { FoundTool, MigrationSource, ToolProject } from './tool.js';
@@ -38,16 +39,39 @@ export function scriptStyle(
   };
 }
 
-/** A text of SQL as a template literal, indented by `levels`. */
+/** The default of Prettier and of ESLint's max-len. */
+export const WIDTH = 80;
+/** The longest call around a statement: `await queryInterface.sequelize.query();`. */
+const CALL_WIDTH = 39;
+
+/** A text of SQL as a template literal, indented by `levels`. No formatter breaks its lines, so they are kept to 80 columns. */
 export function sqlLiteral(statement: string, { indent }: Pick<ScriptStyle, 'indent'>, levels: number): string {
   const escaped = statement.replaceAll('\\', '\\\\').replaceAll('`', '\\`').replaceAll('${', '\\${');
-  const lines = escaped.split('\n');
-  if (lines.length === 1) return `\`${escaped}\``;
-  return [
-    '`',
-    ...lines.map((line) => `${indent.repeat(levels + 1)}${line.replace(/^ {2}/, indent)}`),
-    `${indent.repeat(levels)}\``,
-  ].join('\n');
+  const [outer, inner] = [indent.repeat(levels), indent.repeat(levels + 1)];
+  if (!escaped.includes('\n') && columns(`${outer}\`${escaped}\``) + CALL_WIDTH <= WIDTH) return `\`${escaped}\``;
+  const lines = escaped.split('\n').flatMap((line) => wrapSql(`${inner}${line.replace(/^ {2}/, indent)}`, indent));
+  return ['`', ...lines, `${outer}\``].join('\n');
+}
+
+/** Breaks a long line outside quotes: before a clause or after a comma if it can, else at any space. */
+function wrapSql(line: string, indent: string): readonly string[] {
+  if (columns(line) <= WIDTH || line.includes('--')) return [line];
+  const [margin = ''] = /^\s*/.exec(line) ?? [];
+  const [, settings] = /^\s*\) WITH \(([^()']*)\)$/.exec(line) ?? [];
+  if (settings !== undefined)
+    return [`${margin}) WITH (`, ...settings.split(/(?<=,) /).map((each) => margin + indent + each), `${margin})`];
+  const lines: string[] = [];
+  let rest = line;
+  while (columns(rest) > WIDTH) {
+    const masked = rest.replace(/^\s+|'[^']*'?|"[^"]*"?|`[^`]*`?/g, (part) => '_'.repeat(part.length));
+    const lastOf = (pattern: RegExp): number | undefined =>
+      [...masked.matchAll(pattern)].findLast(({ index }) => columns(rest.slice(0, index)) <= WIDTH)?.index;
+    const at = lastOf(/ (?=(?:DEFAULT|ON|WHERE|PRIMARY|PARTITION|WITH) )/g) ?? lastOf(/(?<=,) /g) ?? lastOf(/ /g);
+    if (at === undefined) break;
+    lines.push(rest.slice(0, at));
+    rest = margin + indent + rest.slice(at + 1);
+  }
+  return [...lines, rest];
 }
 
 /** Scripts or SQL files below a folder that look like migrations of a tool, by name. */

@@ -12,7 +12,7 @@ export const sequelizeTool: MigrationTool = {
   title: 'Sequelize',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: everyOption,
-  command: 'sequelize-cli db:migrate, or your Umzug script',
+  runWith: "'sequelize-cli db:migrate' or your Umzug script",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find(project) {
     if (!['sequelize', 'sequelize-typescript', '@nestjs/sequelize'].some((name) => project.dependencies.has(name)))

@@ -30,7 +30,7 @@ export function undoComment(down: readonly string[]): string {
 export const dbmateTool: MigrationTool = marked({
   id: 'dbmate',
   title: 'dbmate',
-  command: 'dbmate up',
+  runWith: "'dbmate up'",
   mark: /^-- migrate:up/m,
   usual: 'db/migrations',
   runsWholeFiles: true,
@@ -42,7 +42,7 @@ export const dbmateTool: MigrationTool = marked({
 export const gooseTool: MigrationTool = marked({
   id: 'goose',
   title: 'goose',
-  command: 'goose up',
+  runWith: "'goose up'",
   mark: /^-- \+goose Up/m,
   usual: 'migrations',
   up: (isTransactional) => `${isTransactional ? '' : '-- +goose NO TRANSACTION\n'}-- +goose Up`,
@@ -57,7 +57,7 @@ export const flywayTool: MigrationTool = {
   options: everyOption,
   outsideTransaction:
     'Run it with flyway.postgresql.transactional.lock=false: the index waits for every transaction, and so for the one in which Flyway holds its lock.',
-  command: 'flyway migrate',
+  runWith: "'flyway migrate'",
   usual: ({ root }) => joinPath(root, 'src/main/resources/db/migration'),
   find: (project) => folderOf(project, (source) => isSql(source) && /\/V\d[\d._]*__/.test(source.file)),
   write(migration, found, project) {
@@ -99,7 +99,7 @@ export const pairsTool: MigrationTool = {
   databases: everyDatabase,
   options: everyOption,
   runsWholeFiles: true,
-  command: 'migrate up',
+  runWith: "'migrate up'",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find: (project) => folderOf(project, (source) => /\/\d+[^/]*\.up\.sql$/.test(source.file)),
   write(migration, found) {
@@ -127,7 +127,7 @@ export const numberedTool: MigrationTool = {
     ...everyOption,
     concurrently: 'numbered SQL files are run by a script of yours, and whether it opens a transaction is not known',
   },
-  command: 'the script that runs them',
+  runWith: 'your script for SQL files, or your database client',
   usual: ({ root }) => joinPath(root, 'migrations'),
   find: (project) => {
     const found = folderOf(
@@ -167,7 +167,7 @@ function isOfOther({ directory }: FoundTool, { workspace }: ToolProject): boolea
 interface Marks {
   readonly id: MigrationTool['id'];
   readonly title: string;
-  readonly command: string;
+  readonly runWith: string;
   readonly mark: RegExp;
   readonly up: (isTransactional: boolean) => string;
   readonly down: (isTransactional: boolean) => string;

@@ -92,8 +92,8 @@ export interface MigrationTool {
   readonly runsWholeFiles?: true;
   /** What to know before a migration is run that turns the tool's own transaction off. */
   readonly outsideTransaction?: string;
-  /** How its users run what is new. */
-  readonly command: string;
+  /** Completes "Run the migration with …". */
+  readonly runWith: string;
   /** Null: the project does not use it. */
   readonly find: (project: ToolProject) => FoundTool | null;
   /** Where it would be when nothing tells. */

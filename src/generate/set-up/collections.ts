@@ -23,7 +23,7 @@ import { withSettings } from '../code/settings.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {
-    up: 'The first index serves the relay; the second removes what was sent, and nothing else.',
+    up: 'The first index serves the relay; the second removes sent events.',
     down: 'Events that were not published yet are lost with the collection.',
   },
   inbox: {
@@ -103,10 +103,10 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
       ...(isThere || composesReplicaSet(workspace) ? [] : [needsReplicaSet]),
       ...('code' in code ? [code] : []),
     ],
-    command:
+    howToMigrate:
       found === null
         ? `call 'create${role === 'outbox' ? 'Outbox' : 'Inbox'}' of ${written[0]?.file ?? service.outbox} when the service starts`
-        : 'migrate-mongo up',
+        : "run the migration with 'migrate-mongo up'",
     isThere,
     // Without the name of the database: that is the service's own, and stays when newer templates come.
     code: 'code' in code ? [] : code,

@@ -4,6 +4,7 @@ import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../check/history/table.js';
 import { toNewChanges } from '../migrations/add-column.js';
 import { createsTable } from '../migrations/existing.js';
+import { howToMigrate } from '../migrations/how-to-migrate.js';
 import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../migrations/tool.js';
 import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../sql/create.js';
 import { qualifiedFor, tableName } from '../../sql/identifiers.js';
@@ -56,8 +57,10 @@ export interface MigrationPlan {
   readonly database: ServiceConfig['database'];
   /** What is left to do by hand. */
   readonly followUps: readonly Reason[];
-  /** How the migration is run. */
-  readonly command: string;
+  /** An instruction without its capital and full stop: `run the migration with …`. */
+  readonly howToMigrate: string;
+  /** The team's files that get a call of `joinPool`. */
+  readonly joinedIn?: readonly string[];
   /** Whether the project has the table already. */
   readonly isThere: boolean;
 }
@@ -114,7 +117,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
         ...('code' in code && service.orm === 'doctrine' ? [code] : []),
         ...hint,
       ],
-      command: tool.command,
+      howToMigrate: howToMigrate(tool, project),
       isThere: true,
       ...beside,
     };
@@ -153,7 +156,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       ...withoutTrace(request, files),
       ...hint,
     ],
-    command: tool.command,
+    howToMigrate: howToMigrate(tool, project),
     isThere: live !== null,
     ...beside,
   };
@@ -228,7 +231,7 @@ function writeAll(
 }
 
 function refused(...refusals: readonly Reason[]): MigrationPlan {
-  return { refusals, changes: [], followUps: [], command: '', isThere: false, code: [], database: null };
+  return { refusals, changes: [], followUps: [], howToMigrate: '', isThere: false, code: [], database: null };
 }
 
 /** Why a table is as it is, and what its end means. */
@@ -238,12 +241,12 @@ const notes: Readonly<Record<TableRole, NewMigration['notes']>> = {
     down: 'Events that were not published yet are lost with the table.',
   },
   inbox: {
-    up: 'UNIQUE (event_id, consumer), as the primary key: it decides which of two deliveries does the work.',
+    up: 'The primary key decides which of two deliveries does the work.',
     down: 'Messages that are delivered again are processed again.',
   },
 };
 
-const vacuumed = 'The index serves the relay; vacuum has to keep up with rows that live for seconds.';
+const vacuumed = 'The index serves the relay. Rows live for seconds, so vacuum often.';
 
 function migrationOf({ config: { tables }, role, name, now }: MigrationRequest, table: NewTable): NewMigration {
   const { dialect } = table.options;

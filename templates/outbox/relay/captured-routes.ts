@@ -1,4 +1,5 @@
-// `outboxify relay` and `outboxify update` write this file from the files in routes/. Edits are overwritten.
+// `outboxify relay` and `outboxify update` write this file from the files in
+// routes/. Edits are overwritten.
 
 import type { CapturedRoute } from '../delivery.js';
 

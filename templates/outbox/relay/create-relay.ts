@@ -15,7 +15,10 @@ export interface CreatedRelay {
   readonly publishers: readonly Publisher[];
 }
 
-/** The relay over the application's own database connection and broker clients. Throws when something is missing. */
+/**
+ * The relay over the application's own database connection and broker clients.
+ * Throws when something is missing.
+ */
 export function createRelay(find: FindProvider, options: RelayOptions, metrics: RelayMetrics): CreatedRelay {
   const database = findDatabase(find);
   const publishers = createPublishers(find);

@@ -6,5 +6,5 @@ import type { FindProvider } from './find-provider.js';
 export function findDatabase(find: FindProvider): Database {
   const dataSource = find(DataSource);
   if (dataSource instanceof DataSource) return dataSource;
-  throw new Error('The outbox relay does not start: the application has no DataSource of TypeORM.');
+  throw new Error('The outbox relay does not start: the application has no DataSource.');
 }

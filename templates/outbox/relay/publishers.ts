@@ -19,7 +19,7 @@ import { setting } from './setting.js';
 import { SnsPublisher } from './sns-publisher.js';
 import { SqsPublisher } from './sqs-publisher.js';
 
-/** The publishers of this service, by transport. The first one that knows a route serves it. */
+/** The publishers, by transport. The first that knows a route serves it. */
 export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [
   new NestPublisher(find),
   new AmqpPublisher(setting('AMQP_URL', 'amqp://user:password@host:5672/vhost')),

@@ -39,7 +39,7 @@ export class RelayRunner implements OnApplicationBootstrap, BeforeApplicationShu
     });
   }
 
-  /** Before the hooks that close the database and the broker clients: what is in flight needs both. */
+  /** Runs before the database and broker clients close: sends need both. */
   async beforeApplicationShutdown(): Promise<void> {
     if (this.created === null || this.options === null) return;
     try {
@@ -53,9 +53,11 @@ export class RelayRunner implements OnApplicationBootstrap, BeforeApplicationShu
 }
 
 /**
- * The relay in the service: add it to the imports of the application's module. It needs `app.enableShutdownHooks()` to
- * stop cleanly. `OUTBOX_RELAY=off` keeps it from starting: in tests, and where the own process (`main.ts`) runs instead.
- * `RelayMetrics.text()` is what your metrics endpoint adds to its answer, if it does not have these figures yet.
+ * The relay in the service: add it to the imports of the application's module.
+ * It needs `app.enableShutdownHooks()` to stop cleanly. `OUTBOX_RELAY=off`
+ * keeps it from starting: in tests, and where its own process (`main.ts`) runs.
+ * Add `RelayMetrics.text()` to the answer of your metrics endpoint, if that
+ * does not have these figures yet.
  */
 @Module({ providers: [RelayRunner, RelayMetrics], exports: [RelayMetrics] })
 export class RelayModule {}

@@ -7,7 +7,7 @@ const log = { warn: (): undefined => undefined, error: (): undefined => undefine
 
 /** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  // As an ES module Knex has no other export, and as CommonJS it has this one, too.
+  // The default export is the one that Knex has in both module systems.
   const database = knexPackage.default({
     client: url.startsWith('postgres') ? 'pg' : 'mysql2',
     connection: url,

@@ -6,7 +6,7 @@ import type { OpenDatabase } from './process.js';
 /** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
   const pool = new Pool({ connectionString: url, max: 2 });
-  // A connection that is lost is made anew; what was under way on it says so by itself.
+  // The pool replaces a lost connection; its queries fail by themselves.
   pool.on('error', (): undefined => undefined);
   pool.on('connect', (client) => client.on('error', (): undefined => undefined));
   const database = new Kysely<unknown>({ dialect: new PostgresDialect({ pool }) });

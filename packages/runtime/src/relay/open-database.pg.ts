@@ -5,7 +5,7 @@ import type { OpenDatabase } from './process.js';
 /** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
   const database = new Pool({ connectionString: url, max: 2 });
-  // A connection that is lost is made anew; what was under way on it says so by itself.
+  // The pool replaces a lost connection; its queries fail by themselves.
   database.on('error', (): undefined => undefined);
   database.on('connect', (client) => client.on('error', (): undefined => undefined));
   return Promise.resolve({ database, close: () => database.end() });

@@ -15,7 +15,11 @@ const builders: readonly { readonly isOne: RegExp; readonly builder: Builder }[]
     isOne: /\bQueryRunner\b|\bMigrationInterface\b|\bnew\s+Table(?:Index|Column|Unique)?\s*\(/,
     builder: typeormBuilder,
   },
-  { isOne: /query_?interface|\bSequelize\b|\bDataTypes?\b|db-migrate|\bdbm\b|\b_meta\b/i, builder: sequelizeBuilder },
+  {
+    isOne:
+      /query_?interface|\bSequelize\b|\bDataTypes?\b|db-migrate|\bdbm\b|\b_meta\b|\bdb\.(?:runSql|(?:add|remove|change)(?:Column|Index))\b/i,
+    builder: sequelizeBuilder,
+  },
   { isOne: /\bkysely\b|\bdb\s*\.\s*schema\b|\.execute\(\s*\)/i, builder: kyselyBuilder },
   { isOne: /\bknex\b/i, builder: knexBuilder },
 ];

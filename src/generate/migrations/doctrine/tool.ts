@@ -29,7 +29,7 @@ export const doctrineTool: MigrationTool = {
     upgrade:
       "Doctrine writes such changes itself, by 'doctrine:migrations:diff', when the entity has what the table lacks",
   },
-  command: 'doctrine:migrations:migrate',
+  runWith: "'bin/console doctrine:migrations:migrate'",
   usual: (project) => migrationSettings(project).rooms[0]?.directory ?? joinPath(project.root, 'migrations'),
   find(project) {
     if (!enablers.some((name) => project.dependencies.has(name))) return null;

@@ -37,7 +37,7 @@ export const drizzleTool: MigrationTool = {
   title: 'Drizzle',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: { 'partial-index': true, concurrently: 'Drizzle runs all new migrations in one transaction' },
-  command: 'drizzle-kit migrate',
+  runWith: "'drizzle-kit migrate'",
   usual: ({ root }) => joinPath(root, 'drizzle'),
   find(project) {
     if (!project.dependencies.has('drizzle-kit') && !project.dependencies.has('drizzle-orm')) return null;

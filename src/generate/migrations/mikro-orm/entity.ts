@@ -38,8 +38,9 @@ export function entityText(
   const name = entityClasses[spec.role];
   const comment = [
     '/**',
-    ` * ${purpose[spec.role]}. Declared so that MikroORM's diff leaves table, key and index as they are;`,
-    ' * rows are written by SQL, never through this entity.',
+    ` * ${purpose[spec.role]}.`,
+    " * Declared so that MikroORM's diff leaves table, key and index alone.",
+    ' * Rows are written by SQL, never through this entity.',
     ' */',
   ];
   const names =

@@ -22,7 +22,7 @@ export const mikroOrmTool: MigrationTool = {
   id: 'mikro-orm',
   title: 'MikroORM',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
-  command: 'mikro-orm migration:up',
+  runWith: "'mikro-orm migration:up'",
   usual: ({ root }) => joinPath(root, 'migrations'),
   find(project) {
     if (![...project.dependencies.keys()].some((name) => name.startsWith('@mikro-orm/'))) return null;

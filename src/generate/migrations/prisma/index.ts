@@ -26,7 +26,7 @@ export const prismaTool: MigrationTool = {
     partitions: true,
     upgrade: "Prisma writes changes of a table itself: change the model, and run 'prisma migrate dev'",
   },
-  command: 'prisma migrate deploy',
+  runWith: "'prisma migrate deploy'",
   usual: ({ root }) => joinPath(root, 'prisma/migrations'),
   find(project) {
     const [schema, ...others] = readSchemas(project);

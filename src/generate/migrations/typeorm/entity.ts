@@ -25,8 +25,9 @@ export function entityText(table: NewTable, style: EntityStyle): string {
 function comment(role: TableRole): string[] {
   return [
     '/**',
-    ` * ${purpose[role]}. Declared so that \`migration:generate\` leaves table, key and index as they are;`,
-    ' * rows are written by SQL, never through this entity.',
+    ` * ${purpose[role]}.`,
+    ' * Declared so that `migration:generate` leaves table, key and index alone.',
+    ' * Rows are written by SQL, never through this entity.',
     ' */',
   ];
 }

@@ -23,7 +23,7 @@ export const typeormTool: MigrationTool = {
   options: { 'partial-index': true, concurrently: true, upgrade: true },
   outsideTransaction:
     "Run it with 'typeorm migration:run --transaction each': where all new migrations are one transaction, TypeORM refuses one that needs none. Its way back is 'typeorm migration:revert --transaction none'.",
-  command: 'typeorm migration:run',
+  runWith: "'typeorm migration:run' and your data source",
   usual: ({ root }) => joinPath(root, 'src/migrations'),
   find(project) {
     const { workspace, root, dependencies } = project;

@@ -9,7 +9,8 @@ const SLOT = /^[ \t]*\/\/ (?:(.+), from|From) (.+?)\r?$/gm;
 
 /** A formatter may take the comma from a branch's last route, which is not the last one after a merge. */
 const HEAD = [
-  '// Each route goes below its own comment and keeps its comma, so that branches merge.',
+  '// Each route goes below its own comment and keeps its comma,',
+  '// so that branches merge.',
   '// prettier-ignore',
 ];
 

@@ -1,0 +1,112 @@
+import type { ServiceConfig } from '../../core/config.js';
+import { shellWord } from '../../core/invocation.js';
+import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import type { MigrationPlan } from '../../generate/set-up/plan.js';
+import { count } from '../../report/figures.js';
+import type { TableRole } from '../../sql/tables.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
+import type { CommandContext } from '../context.js';
+import type { MigrationOptions } from '../options.js';
+
+interface Result {
+  readonly options: MigrationOptions;
+  readonly service: ServiceConfig;
+  readonly outcome: ChangeOutcome;
+  /** What changes in the team's own code. */
+  readonly edits: readonly string[];
+  /** What to do when the files are written. */
+  readonly next: string;
+}
+
+export function report({ out }: CommandContext, { options, service, outcome, edits, next }: Result): void {
+  if (options.format === 'json') return out.print(JSON.stringify(outcome, null, 2));
+  const printReasons = (print: (text: string) => void): void =>
+    outcome.reasons.forEach(({ code, message }: Reason) => print(`  ${code}  ${message}`));
+  if (outcome.outcome === 'refused') {
+    out.print('Nothing is written.');
+    return printReasons(out.print);
+  }
+  if (outcome.outcome === 'nothing-to-do') {
+    out.print(`The ${options.table} of '${service.name}' has its migration already; nothing to do.`);
+    return printReasons(out.note);
+  }
+  if (outcome.outcome === 'written') {
+    for (const line of [...edits, ...fileLines(service, outcome.files)]) out.print(line);
+    printReasons(out.note);
+    return out.note(next);
+  }
+  for (const line of edits) out.note(line);
+  // In a pipe or a file, the patch has to be whole for `git apply`.
+  out.print(out.isTerminal ? readablePatch(service, outcome) : outcome.patch.replace(/\n$/, ''));
+  printReasons(out.note);
+  out.note('Run it again with --write to create these files.');
+}
+
+/** Lists the edited files, then the new ones, and the run time as one line. */
+function fileLines(service: ServiceConfig, files: ChangeOutcome['files']): readonly string[] {
+  const own = files.filter(({ path }) => !isRuntimeFile(service, path));
+  const ordered = [
+    ...own.filter(({ change }) => change !== 'created'),
+    ...own.filter(({ change }) => change === 'created'),
+  ];
+  return [...ordered.map(({ path, change }) => `${change}  ${path}`), ...runtimeLine(service, files)];
+}
+
+function runtimeLine(service: ServiceConfig, files: ChangeOutcome['files']): readonly string[] {
+  const generated = files.filter(({ path }) => isRuntimeFile(service, path));
+  if (generated.length === 0) return [];
+  const change = generated.every((each) => each.change === 'created') ? 'created' : 'modified';
+  return [`${change}  ${service.runtime ?? ''}/ (${count(generated.length, 'file')} of the generated run time)`];
+}
+
+/** Returns the patch with the team's edited files first, and without the run time and its record. */
+function readablePatch(service: ServiceConfig, { patch, files }: ChangeOutcome): string {
+  const isShown = (part: string): boolean => {
+    const file = /^diff --git a\/(.*) b\//.exec(part)?.[1] ?? '';
+    return !isRuntimeFile(service, file);
+  };
+  const isNew = (part: string): number => Number(/^.*\nnew file mode/.test(part));
+  const parts = patch.split(/^(?=diff --git )/m).filter(isShown);
+  return [
+    parts
+      .sort((a, b) => isNew(a) - isNew(b))
+      .join('')
+      .trimEnd(),
+    ...runtimeLine(service, files),
+  ].join('\n');
+}
+
+/** Says what the set-up changes in code that the team wrote. */
+export function describeEdits(
+  { joinedIn = [], followUps }: MigrationPlan,
+  { outbox }: ServiceConfig,
+  quote: (text: string) => string,
+): readonly string[] {
+  if (joinedIn.length === 0) return [];
+  const recovery = followUps.some(({ code }) => code === 'recovery')
+    ? [
+        `Importing ${quote(outbox)} also starts recovery, which polls the outbox table. OUTBOX_RECOVERY=off turns it off.`,
+      ]
+    : [];
+  return [
+    `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler join the outbox's transaction.`,
+    ...recovery,
+  ];
+}
+
+/** `check` is not among the steps: without a baseline, it fails on every dual write. */
+export function nextSteps(
+  table: TableRole,
+  { howToMigrate, followUps, code: files }: MigrationPlan,
+  { name, orm, outbox, runtime }: ServiceConfig,
+  { isOnlyService }: { readonly isOnlyService: boolean },
+): string {
+  const first = `Next: ${howToMigrate}.`;
+  const all = `--all${isOnlyService ? '' : ` --service ${shellWord(name)}`}`;
+  if (followUps.some(({ code }) => code === 'table-only')) return first;
+  if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;
+  // Without withOutbox, the codemods are written for TypeORM.
+  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
+    return `${first} Then call 'store' of ${outbox}${runtime === undefined ? '/store.ts' : ''} in the transaction that saves, and name the type in routes.ts.`;
+  return `${first} Then run 'outboxify rewrite ${all}' to see which handlers can be rewritten.`;
+}
