@@ -1,5 +1,5 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
-import { invocation } from '../core/invocation.js';
+import { invocation, shellWord } from '../core/invocation.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers } from './gates.js';
@@ -67,15 +67,24 @@ export function nextSteps(progress: Progress): readonly Step[] {
   return [...eachStep(progress)];
 }
 
-/** Returns the first target of the first step. It plans no rewrite beyond that one. */
-export function nextTarget(progress: Progress): Target | undefined {
+/** Returns the `Next:` line, or null if no command is next. It plans no rewrite beyond the one that it names. */
+export function nextLine(progress: Progress): string | null {
+  const { services } = progress.facts;
+  // The first pull request adds the outbox; the plan and the baseline come after it.
+  const needsFirstOutbox =
+    services.every(({ outbox }) => !outbox.hasCode) &&
+    services.some(({ config, handlers }) => config.orm !== null && handlers.some(({ stage }) => stage === 'legacy'));
   let isFound = false;
   const [first] = eachStep({
     ...progress,
+    ...(needsFirstOutbox && { hasPlan: true, hasBaseline: true }),
     canRewrite: (handler) => !isFound && (isFound = progress.canRewrite(handler)),
     canInbox: (subscriber) => !isFound && (isFound = progress.canInbox(subscriber)),
   });
-  return first?.targets[0];
+  if (first === undefined) return null;
+  const [{ args, isOptional }] = first.targets;
+  const title = first.title.replace(/^./, (letter) => letter.toLowerCase());
+  return `Next: ${title}${isOptional ? ' (optional)' : ''}. Run: ${[invocation, ...args.map(shellWord)].join(' ')}`;
 }
 
 /** Yields the steps of `nextSteps`. The rewrites of a step are planned only when it is reached. */

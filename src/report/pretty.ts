@@ -19,6 +19,8 @@ export interface PrettyOptions {
   readonly urlOf?: (place: Place) => string;
   /** Whether to name the command that rewrites a finding's handler. Missing: no command is named. */
   readonly hasCodemod?: (finding: Finding) => boolean;
+  /** The line that says what to do next. */
+  readonly next?: string | null;
   /** Columns of the terminal. */
   readonly width?: number;
 }
@@ -250,7 +252,7 @@ function callChain(effect: PlacedEffect): string {
   return ` (${printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`)})`;
 }
 
-function summary(result: ScanResult, { style }: PrettyOptions): string {
+function summary(result: ScanResult, { style, next }: PrettyOptions): string {
   const figures = countFigures(result);
   const lines = [`${style.bold(figuresSentence(figures))} ${statsSentence(result)}`];
   if (result.unresolved.length > 0) {
@@ -270,7 +272,7 @@ function summary(result: ScanResult, { style }: PrettyOptions): string {
     lines.push(
       style.dim(`Also read: ${count(result.beside.files, 'file')} outside this folder, in '${result.beside.root}'.`),
     );
-  if (result.findings.length > 0) lines.push('Next: outboxify plan');
+  if (next != null) lines.push(printable(next));
   const notRead = notReadSentence(listNotRead(result));
   if (notRead !== null) lines.push(style.yellow(printable(notRead)));
   return lines.join('\n');

@@ -296,7 +296,7 @@ describe('scan', () => {
       'lost-event',
       'await this.orders.save(order)',
       '✗  a crash here loses order.placed',
-      'Next: outboxify plan',
+      "Next: detect the services and write outboxify.json. Run 'outboxify init'.",
     ]) {
       expect(result.stdout).toContain(part);
     }

@@ -24,7 +24,7 @@ test('a project with nothing but a composer.json has its tables written and chec
   expect(init).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(
-      /^shop .*\n +ORM +doctrine\n[^]*database +postgresql\n +migrations +migrations\n[^]*Next: outboxify scan\n$/,
+      /^shop .*\n +ORM +doctrine\n[^]*database +postgresql\n +migrations +migrations\n[^]*Next: .* 'outboxify migration outbox --write'\.\n$/,
     ),
   });
   expect(`${init.stdout}${init.stderr}`).not.toContain('sesame-open');

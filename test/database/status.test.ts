@@ -74,6 +74,7 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     );
     expect(both.checked).toEqual(expect.arrayContaining(['new-dual-write', 'table-missing']));
     expect(both.problems).toEqual([expect.objectContaining({ rule: 'table-missing', subject: 'inbox' })]);
+    expect(both.problems[0].fix).toMatch(/^Nothing has to be written: run the migration with 'typeorm migration:run'/);
     const publisher = temporaryProject(orderProject);
     await outboxify(['migration', 'outbox', '--write'], { cwd: publisher });
     await outboxify(['check', '--update-baseline'], { cwd: publisher });

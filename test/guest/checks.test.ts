@@ -1,9 +1,13 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import js from '@eslint/js';
 import { ESLint } from 'eslint';
+import { format } from 'prettier';
+import tseslint from 'typescript-eslint';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
+import { orderProject } from '../cli/project.js';
 import { parcelsService, runAll, toRelay } from './project.js';
 
 const prettierConfig = "module.exports = { singleQuote: true, arrowParens: 'avoid' };\n";
@@ -47,6 +51,72 @@ describe('a service with Prettier and ESLint, after every command up to the rela
   it('is up to date, also when the service renames that variable', async () => {
     writeFileSync(path.join(cwd, 'app/index.js'), read('app/index.js').replace('MQ_ADDRESS', 'RABBITMQ_URL'));
     expect(await runAll(cwd, 'update')).toContain('up to date');
+  });
+});
+
+describe('with the usual presets at 80 columns', () => {
+  const styled = {
+    '.prettierrc': '{ "singleQuote": true }\n',
+    'eslint.config.js': "module.exports = [{ rules: { 'max-len': ['error', { code: 80 }] } }];\n",
+  };
+  /** It fits only until the rewrite indents it. */
+  const comment = '// The subscribers read the row again, so they need nothing except for its id.';
+
+  async function problemsIn(cwd: string, presets: readonly unknown[]): Promise<readonly string[]> {
+    const names = [...Object.getOwnPropertyNames(globalThis), 'require', 'module', 'exports'];
+    const globals = Object.fromEntries(names.map((name) => [name, false]));
+    const overrideConfig = [js.configs.recommended, ...presets, { languageOptions: { globals } }] as never;
+    const results = await new ESLint({ cwd, overrideConfig }).lintFiles('.');
+    return results.flatMap(({ filePath, messages }) =>
+      messages.map(({ line, message }) => `${path.relative(cwd, filePath)}:${line} ${message}`),
+    );
+  }
+
+  it('a JavaScript service passes ESLint and Prettier, and is led from step to step', async () => {
+    const cwd = parcelsService(styled, ['prettier']);
+    const file = path.join(cwd, 'app/index.js');
+    const code = readFileSync(file, 'utf8').replace('  channel.sendToQueue', `  ${comment}\n$&`);
+    writeFileSync(
+      file,
+      code.replace(/^async function pack(.*)\n([^]*)\n\}$/m, "async function pack$1\n$2\n  console.log('packed');\n}"),
+    );
+    /** Runs the last command that a `Next:` line names. */
+    const follow = async (printed: string): Promise<string> =>
+      runAll(cwd, /^Next: .*outboxify ([^'\n]*)/m.exec(printed)?.[1] ?? 'nothing');
+    const scan = await outboxify(['scan'], { cwd });
+    const setUp = await follow(await follow(scan.stdout));
+    expect(setUp).toMatch(/^This edits your code: 'app\/index\.js' .*joinPool.*\n.*starts recovery/);
+    expect(setUp.match(/.*runtime\/.*/g)).toEqual([expect.stringMatching(/runtime\/ \(\d\d+ files/)]);
+    expect(await follow(setUp)).toContain('pack');
+    await runAll(cwd, 'migration inbox --write', 'rewrite pack --to dual-publish --write', 'relay --write');
+    expect(readFileSync(file, 'utf8')).not.toContain(comment);
+    expect(await problemsIn(cwd, [])).toEqual([]);
+    expect(unformatted(cwd)).toBe('');
+  });
+
+  it('so does a Nest service', async () => {
+    const appModule = `import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+
+@Module({ imports: [TypeOrmModule.forRoot({ type: 'postgres', url: process.env.DATABASE_URL })] })
+export class AppModule {}
+`;
+    const formatted = await Promise.all(
+      Object.entries({ ...orderProject, 'src/app.module.ts': appModule }).map(async ([filepath, text]) => [
+        filepath,
+        await format(text, { filepath, singleQuote: true }),
+      ]),
+    );
+    const cwd = parcelsService({ ...Object.fromEntries(formatted), ...styled, 'app/index.js': '' }, ['prettier']);
+    const before = await problemsIn(cwd, tseslint.configs.recommended);
+    await runAll(
+      cwd,
+      'migration outbox --write',
+      'rewrite OrderService.place --to dual-publish --write',
+      'relay --write',
+    );
+    expect(await problemsIn(cwd, tseslint.configs.recommended)).toEqual(before);
+    expect(unformatted(cwd)).toBe('');
   });
 });
 

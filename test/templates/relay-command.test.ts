@@ -384,7 +384,7 @@ describe('outboxify relay', () => {
       'package.json': JSON.stringify({ name: 'parcels', dependencies: { knex: '^3', pg: '^8', amqplib: '^0.10' } }),
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
-    expect(alone).toContain('start it: as a process of its own');
+    expect(alone).toContain('start the relay as a process of its own');
     expect(alone).not.toContain('RelayModule');
   });
 

@@ -9,7 +9,7 @@ import { modelProblems } from '../../check/history/models/check.js';
 import { findOutboxQueries, outboxProblems } from '../../check/outboxes/check.js';
 import type { OutboxQuery } from '../../check/outboxes/queries.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
-import { codeRules } from '../../plan/code-rules.js';
+import { codeRules, newDualWrite } from '../../plan/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
 import { joinProblems } from '../../plan/join-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
@@ -36,6 +36,9 @@ import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
 import { findRuntimeProblems } from './runtime.js';
+
+const ACCEPT_TODAYS =
+  "Next: accept today's dual writes, so that only a new one fails. Run 'outboxify check --update-baseline'.";
 
 /** What one part of the check says. */
 export interface Part {
@@ -81,11 +84,17 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   if (checked.length === 0 && problems.length === 0 && !isPhpProject(context.workspace)) assertProject(context);
   context.out.print(
     renderProblems(
-      { problems, checked, notRead },
+      { problems, checked, notRead, ...(needsBaseline(context, options, problems) && { next: ACCEPT_TODAYS }) },
       { format: options.format ?? 'pretty', style: context.out.style },
     ).replace(/\n$/, ''),
   );
   return problems.some(({ severity }) => severity === 'error') ? exitCode.findings : exitCode.ok;
+}
+
+function needsBaseline({ workspace }: CommandContext, { base }: CheckOptions, problems: readonly Problem[]): boolean {
+  return (
+    base === undefined && workspace.read(baselineFile) === null && problems.some(({ rule }) => rule === newDualWrite.id)
+  );
 }
 
 async function checkCode(context: CommandContext, options: CheckOptions): Promise<Part> {

@@ -22,6 +22,8 @@ export interface CheckResult {
   readonly checked: readonly string[];
   /** Code that the check says nothing about, such as `12 PHP files`. */
   readonly notRead?: readonly string[];
+  /** The line of the text that says what to do next. */
+  readonly next?: string;
   /** Further fields of the JSON. */
   readonly extra?: object;
 }
@@ -99,7 +101,7 @@ function rulesOf(checked: readonly string[]): readonly RuleText[] {
   ];
 }
 
-function toText({ problems, checked, notRead = [] }: CheckResult, style: TextStyle): string {
+function toText({ problems, checked, notRead = [], next }: CheckResult, style: TextStyle): string {
   const blocks = problems.map(({ rule, severity, file, line, object, message, fix }) => {
     const mark = severity === 'error' ? style.red('error') : style.yellow('warning');
     const place = file === '' ? object : `${file}:${line}`;
@@ -116,7 +118,11 @@ function toText({ problems, checked, notRead = [] }: CheckResult, style: TextSty
   const gaps = notReadSentence(notRead);
   const clean = gaps === null ? 'No problem' : 'No problem in what was read';
   const summary = `${problems.length === 0 ? clean : figures}; ${count(checked.length, 'rule')} checked.`;
-  return [...blocks, gaps === null ? summary : `${summary} ${printable(gaps)}`].join('\n');
+  return [
+    ...blocks,
+    ...(next === undefined ? [] : [next]),
+    gaps === null ? summary : `${summary} ${printable(gaps)}`,
+  ].join('\n');
 }
 
 function count(number: number, one: string): string {

@@ -17,6 +17,7 @@ import { hasSymfonyCode } from '../../generate/symfony/application.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { hasTableCode } from '../../generate/code/table-code.js';
+import { withMigrationToRun } from './migration-to-run.js';
 import { readTemplate } from '../../generate/code/files.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
@@ -38,6 +39,7 @@ export async function checkTables(
       : hasTableCode(context.workspace, service, role));
   const used = (['outbox', 'inbox'] as const).filter(isDue);
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
+  const project = { workspace: context.workspace, config: { ...context.config, tables }, service, url };
   if (isMongodb(url)) {
     if (options.probe === true)
       throw new UsageError("'--probe' tries SQL statements, so it does not apply to MongoDB.", {
@@ -45,9 +47,12 @@ export async function checkTables(
         hint: "Leave it out; '--db' alone checks the collections' indexes.",
       });
     const target = toMongodbTarget(context, { url, tables, service });
-    return withMongodb(target, (connection) => checkCollections(connection, tables, roles));
+    return withMigrationToRun(
+      await withMongodb(target, (connection) => checkCollections(connection, tables, roles)),
+      project,
+    );
   }
-  const result = await checkUrl(url, tables, roles);
+  const result = await withMigrationToRun(await checkUrl(url, tables, roles), project);
   if (options.probe !== true) return result;
   if (result.problems.some(({ severity }) => severity === 'error')) {
     context.out.note('No probe: mend the errors first.');

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { UsageError } from '../../core/errors.js';
-import type { ExitCode } from '../../core/exit-code.js';
+import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
 import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../core/subject.js';
@@ -23,6 +23,7 @@ import { subscriberSections } from '../rewrite/sections.js';
 import { progressPrinter } from '../progress-line.js';
 import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
+import { wantsCommit } from '../git/flags.js';
 import { earlierConsumerNotes } from './earlier-consumer.js';
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
@@ -67,7 +68,12 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   assertServices(context);
   const analysis = await analyseProject(context);
   const subscriber = findSubscriber(analysis.result.subscribers, name);
-  return runJob(context, options, subscriberJob({ context, analysis }, subscriber, { options, answers }));
+  const code = await runJob(context, options, subscriberJob({ context, analysis }, subscriber, { options, answers }));
+  if (code === exitCode.ok && options.format !== 'json' && (options.write === true || wantsCommit(options)))
+    context.out.note(
+      "Next: deploy the subscriber, before any relay that sends to it. Then run 'outboxify status' to see what is left.",
+    );
+  return code;
 }
 
 /** Subscribers of the most important handlers come first. */

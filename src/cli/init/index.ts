@@ -13,7 +13,7 @@ import { withoutUsualRuntime } from '../../workspace/layout.js';
 import { brokenManifests } from '../../workspace/manifests.js';
 import { detectServices, findGuesses, serviceAt, type Guess } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { assertProject, isPhpProject, isProject } from '../context.js';
+import { assertProject, isPhpProject } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { initSummary } from '../git/summaries.js';
@@ -24,6 +24,7 @@ import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
+import { nextFirstStep } from '../first-steps.js';
 import { analyseProject } from '../analyse.js';
 import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
 import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.js';
@@ -94,7 +95,11 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   for (const { name } of options.runtime === 'copy' ? services.filter(usesPackage) : [])
     out.note(`'${name}' keeps the package, because its generated code imports it.`);
   suggestWrappers(unresolved, { out, file });
-  out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
+  const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true });
+  out.print(
+    next ??
+      "Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox --write'.",
+  );
   return exitCode.ok;
 }
 

@@ -4,6 +4,7 @@ import { listNotRead, notReadSentence } from '../../core/not-read.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { checklist } from '../../plan/checklist.js';
 import { mergeDocument } from '../../plan/document.js';
+import { nextLine } from '../../plan/next.js';
 import { overviewOf } from '../../plan/overview.js';
 import { overviewBlock, planMapSize } from '../../plan/overview-block.js';
 import { isSecondHalfOptional, SECOND_HALF } from '../../plan/recovery.js';
@@ -53,7 +54,15 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
     await withExemptions(context, [{ file, before, after }]),
     planSummary(file),
   );
-  report(context, { options, outcome, file, after, notRead, isRestOptional: isSecondHalfOptional(facts) });
+  report(context, {
+    options,
+    outcome,
+    file,
+    after,
+    notRead,
+    isRestOptional: isSecondHalfOptional(facts),
+    next: nextLine(progress),
+  });
   return exitCode.ok;
 }
 
@@ -64,9 +73,13 @@ interface Result {
   readonly after: string;
   readonly notRead: string | null;
   readonly isRestOptional: boolean;
+  readonly next: string | null;
 }
 
-function report({ out }: CommandContext, { options, outcome, file, after, notRead, isRestOptional }: Result): void {
+function report(
+  { out }: CommandContext,
+  { options, outcome, file, after, notRead, isRestOptional, next }: Result,
+): void {
   if (options.format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
@@ -80,5 +93,6 @@ function report({ out }: CommandContext, { options, outcome, file, after, notRea
   const what = outcome.outcome === 'nothing-to-do' ? `${file} is up to date` : `Wrote ${file}`;
   out.print(`${what}: ${done} of ${all} steps are done.`);
   if (isRestOptional) out.print(SECOND_HALF);
+  if (next !== null) out.print(next);
   if (notRead !== null) out.print(printable(notRead));
 }

@@ -130,6 +130,8 @@ function report({ out }: CommandContext, { format }: RecoveryOptions, outcome: O
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const message of messages) out.note(message);
   out.note(
-    outcome.outcome === 'dry-run' ? "Run it again with '--write' to have these files." : 'Next: deploy the service.',
+    outcome.outcome === 'dry-run'
+      ? 'Run it again with --write to create these files.'
+      : "Next: deploy the service. Then run 'outboxify status --db <url>' to count the events that recovery has sent.",
   );
 }

@@ -61,22 +61,22 @@ function nextSteps({
   needsCutOver,
   startSteps,
 }: Omit<RelayResult, 'passed' | 'warnings'>): string {
-  const lines = outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : [];
+  const lines = outcome.outcome === 'dry-run' ? ['Run it again with --write to create these files.'] : [];
   const cutOver =
     service.database === 'mongodb'
       ? [
           'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
         ]
       : [
-          `outboxify ops cut-over --service ${shellWord(service.name)} --write   unless it is done: closes the rows that were sent, and prints the instant`,
+          `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it closes the rows that were sent, and prints the instant`,
           'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
         ];
   const start = startSteps ?? [
-    `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'it:'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
+    `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'the relay'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
   const numbered = [...steps, ...(needsCutOver ? cutOver : []), ...start].map(
     (step, index) => `  ${index + 1}. ${step}`,
   );
-  return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');
+  return [...lines, 'Next, to put the relay into service:', ...numbered].join('\n');
 }

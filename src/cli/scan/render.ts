@@ -1,6 +1,7 @@
 import type { Place } from '../../core/place.js';
 import type { ScanResult } from '../../core/report.js';
 import type { Format } from '../../report/format.js';
+import { configFileName } from '../../workspace/config.js';
 import { version } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
 import type { Scan } from './run.js';
@@ -18,11 +19,14 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
     case 'pretty': {
       const { renderPretty } = await import('../../report/pretty.js');
       const { hasCodemod } = await import('../../rewrite/typescript/stacks/supported.js');
+      const { nextFirstStep } = await import('../first-steps.js');
+      const hasConfig = context.config.services.length > 0 || context.workspace.read(configFileName) !== null;
       const { style, hasLinks } = context.out;
       return renderPretty(result, {
         style,
         read: (file) => context.workspace.read(file),
         hasCodemod,
+        next: await nextFirstStep(context, result.findings, { hasConfig }),
         urlOf: hasLinks ? urlOf : undefined,
         width: process.stdout.columns || undefined,
       });

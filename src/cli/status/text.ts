@@ -15,7 +15,7 @@ import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
-import { noStep, nextSteps, nextTarget, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
+import { noStep, nextLine, nextSteps, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import {
@@ -39,7 +39,6 @@ export function statusText(progress: Progress, style: TextStyle): string {
   const { facts } = progress;
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
   const unknown = facts.figures.get('');
-  const next = nextTarget(progress);
   const hasProblem = services.some(({ config }) => findRecoveryProblem(facts, config.name) !== null);
   return [
     ...services.flatMap((service) => [style.bold(printable(service.config.name)), ...serviceLines(service, facts), '']),
@@ -50,11 +49,8 @@ export function statusText(progress: Progress, style: TextStyle): string {
     counts(facts.handlers),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
     ...(isSecondHalfOptional(facts) && !hasProblem ? [PROTECTED] : []),
-    next === undefined
-      ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
-        ? 'Nothing is left to do here.'
-        : noStep
-      : `Next: ${commandLine(next)}`,
+    nextLine(progress) ??
+      (facts.handlers.every(({ stage }) => stage === 'outbox-only') ? 'Nothing is left to do here.' : noStep),
   ].join('\n');
 }
 

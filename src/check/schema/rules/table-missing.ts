@@ -16,7 +16,7 @@ export function describeMissing({ role, wanted, elsewhere, lookedIn }: MissingTa
       : ` A table of that name is in ${elsewhere.map((schema) => `'${schema}'`).join(', ')}, where neither relay nor handlers look.`;
   const work = role === 'outbox' ? 'no event can be stored' : 'no duplicate can be recognised';
   return {
-    message: `Table '${wanted}' does not exist${looked}: ${work}.${found} If the project has its migration, run that.`,
+    message: `Table '${wanted}' does not exist${looked}: ${work}.${found}`,
     help: [`outboxify migration ${role} --write`],
   };
 }

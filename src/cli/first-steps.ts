@@ -1,0 +1,31 @@
+import { isForOutbox, type Finding } from '../core/finding.js';
+import { hasCodemod } from '../rewrite/typescript/stacks/supported.js';
+import { resolveServices, serviceOf } from '../workspace/services.js';
+import type { CommandContext } from './context.js';
+
+/** Returns the `Next:` line on the way to the first rewrite, without planning one. Null if there is no finding. */
+export async function nextFirstStep(
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  findings: readonly Finding[],
+  { hasConfig }: { readonly hasConfig: boolean },
+): Promise<string | null> {
+  if (findings.length === 0) return null;
+  const legacy = findings.filter((finding) => finding.stage === 'legacy' && isForOutbox(finding));
+  if (legacy.length === 0) return "Next: see what is left to do. Run 'outboxify status'.";
+  const rewritable = legacy.filter(hasCodemod);
+  if (rewritable.length === 0) return "Next: write a checklist of the changes to make by hand. Run 'outboxify plan'.";
+  if (!hasConfig) return "Next: detect the services and write outboxify.json. Run 'outboxify init'.";
+
+  const { hasTableCode } = await import('../generate/code/table-code.js');
+  const { hasSymfonyCode } = await import('../generate/symfony/application.js');
+  const { migrationAdvice } = await import('../generate/set-up/command.js');
+  const all = resolveServices(workspace, config);
+  const services = [...new Set(rewritable.flatMap(({ handler }) => serviceOf(all, handler.file) ?? []))];
+  const isSetUp = services.some((each) =>
+    (each.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, each, 'outbox'),
+  );
+  const [service] = services;
+  if (isSetUp || service === undefined)
+    return "Next: see which handlers can be rewritten. Run 'outboxify rewrite --all'.";
+  return `Next: add the outbox table. ${migrationAdvice({ workspace, config, service, role: 'outbox', tool: null, database: null })}`;
+}
