@@ -19,7 +19,7 @@ export interface Question {
 
 /** The open questions of one rewrite that have only one choice. They are accepted together or not at all. */
 export interface RiskList {
-  /** What `--accept` takes. It changes with the risks, but not with their line numbers. */
+  /** What `--accept` takes. It changes with the ids of the risks, but not with the code that they quote. */
   readonly id: string;
   /** Worst first. */
   readonly items: readonly { readonly id: string; readonly value: string; readonly text: string }[];

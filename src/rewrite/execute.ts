@@ -12,7 +12,7 @@ import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { fallbacksOf, findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { provePhp } from './php/verify.js';
-import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
+import { hasTests, noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { withLessRecovery } from './typescript/recovery/plan-recovery.js';
 import { prove } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
@@ -58,7 +58,7 @@ export async function prepareRewrite(
     ...prepared,
     followUps: [
       ...prepared.followUps,
-      ...(prepared.codemod === 'dual-publish-direct' ? [NEEDS_MANAGER] : []),
+      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [NEEDS_MANAGER] : []),
       ...(prepared.codemod === dualPublishScope.id ? [] : [GAINS_ID]),
       ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.includes(GAINS_ID)
         ? []

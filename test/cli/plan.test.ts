@@ -189,7 +189,8 @@ describe('status', () => {
     const rewrite = await outboxify(['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'], {
       cwd: root,
     });
-    expect(rewrite.stdout + rewrite.stderr).toContain('not the same bytes');
+    expect(rewrite.stdout).toMatch(/^(?:modified .*\n)+and \d+ generated files in .*\n$/);
+    expect(rewrite.stderr).not.toContain('not the same bytes');
     const status = JSON.parse(await run(root, ['status', '--format', 'json']));
     expect(status).toMatchObject({
       schemaVersion: 1,

@@ -6,7 +6,9 @@ import { readGenerated, writeGenerated } from '../../src/workspace/generated.js'
 import { temporaryProject } from '../project.js';
 import { run, runOk } from '../release/command-line.js';
 import { editFile, readText } from '../release/fixture.js';
+import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
+import { pretendSlowTerminal, restoreTerminal } from './slow-terminal.js';
 
 interface Outcome {
   readonly reasons: readonly { readonly code: string; readonly message: string }[];
@@ -139,6 +141,23 @@ it('reports the handler first, and notes that fit a JavaScript project', async (
   expect(files.slice(0, 2).map((file) => file.path)).toEqual(['src/orders.js', 'src/events.js']);
   expect(notes.join('\n')).toMatch(/Protection: all-writes[^]*JavaScript, so there was no type check/);
   expect(notes.join('\n')).not.toContain('not installed');
+});
+
+it('shows a terminal only the diff of the handler, and a pipe the whole patch', async () => {
+  const cwd = temporaryProject({
+    'package.json': manifest('orders', 'knex', 'pg', 'bullmq'),
+    'src/events.js': events,
+    'src/orders.js': handler('./events.js'),
+  });
+  await runOk(cwd, ['migration', 'outbox', '--write']);
+  const preview = () => outboxify(rewrite.slice(0, -1), { cwd, env: { NO_COLOR: '1' } });
+  const filesIn = (patch: string) => patch.match(/(?<=^\+\+\+ b\/).*/gm) ?? [];
+  const whole = (await preview()).stdout;
+  pretendSlowTerminal();
+  const { stdout, stderr } = await preview().finally(restoreTerminal);
+  expect(filesIn(stdout)).toEqual(['src/orders.js', 'src/events.js']);
+  expect(whole.startsWith(stdout)).toBe(true);
+  expect(stderr).toContain(`Not shown: ${filesIn(whole).length - 2} generated files in src/outbox`);
 });
 
 it('imports the files that a rewrite creates through the same alias as those that exist', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { closedProject, script } from './publish-kit.js';
 
 // These tests are about verdicts. test/services/oracle-concurrent.test.ts runs the cache and the unique keys on real databases.
@@ -304,3 +305,54 @@ it.each([
     expect(await obstacles()).toEqual(each(() => expect.stringContaining('query-unsupported')));
   },
 );
+
+it('warns of the secrets in a whole model, and says nothing about a payload of ids', async () => {
+  const head = `const { Sequelize } = require('sequelize');
+const sequelize = new Sequelize('postgres://localhost/library');
+const columns = () => ({ name: 'text', githubToken: 'text', passwordHash: 'text' });
+const User = sequelize.define('User', columns());
+const Book = sequelize.define('Book', { title: 'text' });
+const tellId = (id) => queue.add('told', { id });
+const tellUser = (user) => queue.add('told', { user });`;
+  const create = 'const made = await User.create({ passwordHash: other });\n  ';
+  const bodies = {
+    row: `${create}await queue.add('made', made.toJSON());`,
+    named: 'const { user } = other;\n  await Book.create({ id });\n  await tellUser(user);',
+    ids: `${create}const { id: userId } = made;\n  await tellId(userId);`,
+    harmless: "const book = await Book.create({ id });\n  await queue.add('made', { book });",
+    signed:
+      "await Book.create({ id });\n  await queue.add('made', { id, mac: crypto.createHmac('sha1', id).digest() });",
+  };
+  const { cwd, run } = await service(head, bodies, ['sequelize', 'pg']);
+  const { results } = await run('rewrite', '--all');
+  const said = results.map(({ name, notes }) => [name, notes.join().match(/secret \(.*?\)|plain text|same bytes/g)]);
+  const secret = ["secret ('githubToken', 'passwordHash')"];
+  expect(Object.fromEntries(said)).toEqual({
+    row: secret,
+    named: secret,
+    ids: null,
+    harmless: null,
+    signed: ['same bytes'],
+  });
+  const { stderr } = await outboxify(['rewrite', 'row', '--to', 'dual-publish', '--write'], { cwd });
+  expect(stderr).toMatch(/\nTo do:\n {2}- Warning: .*a whole User/);
+});
+
+it.each([
+  ['typeorm', 'src/user.ts', '@Entity() export class Member extends Base {}\nclass Base { @Column() apiKey: string; }'],
+  [
+    'mongoose',
+    'src/user.js',
+    "const schema = new mongoose.Schema({ apiKey: String });\nmongoose.model('Member', schema);",
+  ],
+  ['objection', 'src/user.js', 'class Member extends Model { static jsonSchema = { properties: { apiKey: {} } }; }'],
+  ['sequelize', 'src/user.js', "class Member extends Model {}\nMember.init({ apiKey: 'text' }, {});"],
+  ['prisma', 'schema.prisma', 'model Member {\n  id Int @id\n  apiKey String\n  token Token?\n}'],
+])('reads the fields of a model of %s', async (_, file, model) => {
+  const body = "const member = await load(id);\n  await queue.add('lent', { member });";
+  const { run, write } = await closedProject(script(`${queue}\nconst load = async (id) => id;`, { lend: body }), [
+    'bullmq',
+  ]);
+  write(file, model);
+  expect((await run('rewrite', 'lend', '--to', 'dual-publish')).notes.join()).toContain("a secret ('apiKey')");
+});

@@ -1,6 +1,7 @@
+import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { closedProject, kafka, script } from './publish-kit.js';
+import { closedProject, kafka, project, script } from './publish-kit.js';
 
 const send = "await tell('lent', { id });";
 const count = "flag = await db('loans').count();";
@@ -25,6 +26,30 @@ test('a list of risks is accepted by its id, until it changes', async () => {
   await rewrite('lend', '--accept', risks.id);
   expect(await stages()).toContain('lend dual-publish');
   expect(Object.values(JSON.parse(read('outboxify.json')).answers).sort()).toEqual(['close', 'commit-first', 'miss']);
+});
+
+test('the id of a list survives the rewrite of another handler, and that of 0.4 still works', async () => {
+  const { run, rewrite } = await library({ lend: count + send + mark, renew: send });
+  const { risks } = await rewrite('lend');
+  const lines = risks.items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`);
+  const released = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8);
+  expect((await run(...lend, '--accept', released)).outcome).toBe('dry-run');
+  expect((await rewrite('renew')).outcome).toBe('written');
+  expect((await rewrite('lend')).risks.items).not.toEqual(risks.items);
+  expect((await rewrite('lend', '--accept', risks.id)).outcome).toBe('written');
+});
+
+test('--all begins with its table, and says once what handlers share', async () => {
+  const names = Array.from({ length: 20 }, (_, index) => `lend${index}`);
+  const head = `${kafka}\nasync function charge(id) { await fetch('https://pay.example', { method: 'POST' }); ${send} }`;
+  const bodies = Object.fromEntries(names.map((name) => [name, 'await charge(id);']));
+  const { cwd } = await project(script(head, bodies), ['kafkajs']);
+  const { stdout } = await outboxify(['rewrite', '--all'], { cwd });
+  expect(stdout).toMatch(/^Name +Result +Details\n(?:lend\d+ +asks +question 1\n){20}\nQuestion 1 \(gap\)/);
+  expect(stdout.split('\n').length).toBeLessThan(32);
+  const [flag = ''] = /--answer gap=as-is/.exec(stdout) ?? [];
+  const answered = await outboxify(['rewrite', '--all', '--max', '1', ...flag.split(' ')], { cwd });
+  expect(answered.stdout).toMatch(/^lend\d+ +ready +gap$/m);
 });
 
 test('a value that is no choice is rejected, and an answer that is not used is named', async () => {

@@ -106,3 +106,19 @@ test('a forced outbox-only names the subscribers that would process a duplicate'
   );
   expect(sections.at(-1)?.lines[0]).toMatch(/Without an inbox, these process both: Mails\.onPlaced\.$/);
 });
+
+test.each([
+  ['quiet: true', /If that fails or the process dies, the service sends/],
+  ['quiet: true, withdraw: true', /If that fails, the event is withdrawn[^]*If the process dies before the send, the/],
+])('the pull request of a scope with %s says what a failed publish leads to', (options, expected) => {
+  const changes = [{ file: 'orders.ts', before: '', after: `withOutbox({ ${options} }, work);` }];
+  const sections = handlerSections(
+    {
+      ...{ name: 'Orders.place', findings: [placed], to: 'dual-publish', service: 'orders', table: undefined },
+      ...{ subscribers: [], force: undefined, hasRelay: false, recovery: project({}).services[0]?.recovery },
+    },
+    { changes, reasons: [], codemod: null, followUps: [], typesChecked: true },
+    (text) => text,
+  );
+  expect(sections[1]?.lines.join()).toMatch(expected);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { entity } from './accounts.js';
 import { Shop, shopFiles } from './rewrites.js';
 import { base, check, checkClosed, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
 
@@ -159,6 +160,18 @@ it('names the fields of a stored message that look like secrets', async () => {
   );
 
   expect((await shop.rewrite('Subject.run', 'dual-publish')).followUps.join()).toContain("a secret ('rawToken')");
+});
+
+it('names the secret columns of an entity that a message holds', async () => {
+  const files = {
+    ...message('public \\App\\Entity\\Member $member;'),
+    ...entity('Member', '#[ORM\\Column] public string $password;'),
+  };
+  const shop = open({ name: '', body: SPECIAL, files, outcome: '' }, 'dual-publish');
+  const { questions = [] } = await shop.rewrite('Subject.run', 'dual-publish');
+  const answers = Object.fromEntries(questions.map(({ id, choices }) => [id, choices[0]?.value ?? '']));
+  const { followUps } = await shop.rewrite('Subject.run', 'dual-publish', { answers });
+  expect(followUps.join()).toContain("a whole Member, and with it a secret ('password')");
 });
 
 it.each([

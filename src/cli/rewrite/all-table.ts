@@ -4,8 +4,9 @@ import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
 import type { Ui } from '../ui.js';
-import { isRisk, listRisks } from '../../rewrite/engine/risks.js';
-import { IF_NONE_FITS, questionLines, riskListLines } from './question-lines.js';
+import { listRisks } from '../../rewrite/engine/risks.js';
+import { collectRemarks, remarkLines, type Remark } from './all-remarks.js';
+import { IF_NONE_FITS } from './question-lines.js';
 import type { Delivered } from './stack.js';
 
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
@@ -56,30 +57,25 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     out.print('There is nothing left to change.');
     return;
   }
-  const questions = new Map(rows.flatMap((row) => row.questions ?? []).map((question) => [question.id, question]));
-  for (const question of questions.values())
-    if (!isRisk(question)) out.print(`${questionLines(question).join('\n')}\n`);
-  for (const risks of new Map(rows.flatMap((row) => row.risks ?? []).map((list) => [list.id, list])).values()) {
-    const names = rows.filter((row) => row.risks?.id === risks.id).map(({ name }) => name);
-    out.print(`${riskListLines(risks, names.join(', ')).join('\n')}\n`);
-  }
-  for (const { name, notes = [] } of rows)
-    for (const note of notes) if (note.startsWith('Observed by ')) out.print(`${oneLine(name)}: ${note}\n`);
-  if (questions.size > 0) out.print(`${IF_NONE_FITS}\n`);
-  // Each commit holds what changes in behaviour; these concern the person at the terminal.
-  const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
-  if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
+  const remarks = collectRemarks(rows);
   const cells = [
     ['Name', 'Result', 'Details'],
     ...rows.map((row) => [
       row.label === undefined ? row.name : `${oneLine(row.label)} (${row.name})`,
       row.status.replace('-', ' '),
-      details(row),
+      details(row, remarks),
     ]),
   ];
   const width = Math.max(...cells.map(([name = '']) => name.length));
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
+  for (const line of remarkLines(remarks)) out.print(line);
+  for (const { name, notes = [] } of rows)
+    for (const note of notes) if (note.startsWith('Observed by ')) out.print(`\n${oneLine(name)}: ${note}`);
+  if (rows.some(({ status }) => status === 'asks')) out.print(`\n${IF_NONE_FITS}`);
+  // Each commit holds what changes in behaviour; these concern the person at the terminal.
+  const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
+  if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
   if (rows.some((row) => row.notes?.some((note) => note.startsWith('Next: '))))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
@@ -89,14 +85,15 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
 
 const forTerminal = /^(?:No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
 
-function details({ status, branch, stackedOn, url, reasons = [], questions = [], risks, notes = [] }: Row): string {
-  const [reason] = reasons;
-  if (reason !== undefined) return `${reason.message}${reasons.length > 1 ? ` (and ${reasons.length - 1} more)` : ''}`;
+function details(row: Row, remarks: readonly Remark[]): string {
+  const { status, branch, stackedOn, url, risks, notes = [] } = row;
+  const numbers = remarks.flatMap(({ rows, label }) => (rows.has(row) ? label : []));
   const parts = [
+    notes.map((note) => /^Protection: ([\w-]+)/.exec(note)?.[1]).find(Boolean),
     branch,
     stackedOn === undefined ? undefined : `on top of ${stackedOn}`,
     url,
-    ...questions.filter((each) => !isRisk(each)).map(({ id }) => `needs --answer ${id}=…`),
+    ...numbers,
     risks === undefined ? undefined : `needs --accept ${risks.id}`,
     ...(status === 'in-flight' ? notes : []),
   ];

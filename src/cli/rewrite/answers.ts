@@ -2,7 +2,7 @@ import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
 import type { Handler } from '../../core/finding.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
-import { answersAccepting, listRisks } from '../../rewrite/engine/risks.js';
+import { answersAccepting, idsOf, listRisks } from '../../rewrite/engine/risks.js';
 import { questionId } from '../../rewrite/engine/verdict.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { keepAnswerApart, readKeptAnswers } from '../../workspace/answers.js';
@@ -52,7 +52,7 @@ export async function prepareAnswered(
     assertAnswersFit(given, prepared, all);
     const risks = listRisks(prepared.questions);
     if (risks === undefined) return all ? prepared : noteUnused(given, prepared);
-    if (!unused.delete(risks.id)) {
+    if (!idsOf(risks).some((id) => unused.delete(id))) {
       const [stale] = all ? [] : unused;
       if (stale === undefined) return prepared;
       throw new UsageError(`'${stale}' is not the id of this rewrite's risks. They may have changed.`, {

@@ -14,7 +14,9 @@ import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { listRisks } from '../../rewrite/engine/risks.js';
 import { decisionLines } from './question-lines.js';
 import { draftOf, typeNotes } from './draft.js';
+import { printFiles } from './files.js';
 import type { Job } from './job.js';
+import { noteLines } from './notes.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
 import { removedConsumerNotes } from '../inbox/earlier-consumer.js';
@@ -75,23 +77,16 @@ export async function undoChange(
   return report(context, options, { outcome, notes });
 }
 
-/** New files can push the edits off the screen, so the end of a preview says where those are. */
-function previewSummary({ files }: ChangeOutcome): string | null {
-  const edited = files.filter(({ change }) => change === 'modified').map(({ path }) => path);
-  const created = files.filter(({ change }) => change === 'created').length;
-  if (edited.length === 0 || created === 0) return null;
-  return `The diff starts with the edits of ${edited.join(', ')}. The rest is ${created} new generated ${created === 1 ? 'file' : 'files'}.`;
-}
-
 function refused(reasons: readonly Reason[]): ChangeOutcome {
   return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
 export function report(
-  { out }: CommandContext,
+  context: CommandContext,
   options: ChangeOptions,
   { outcome, notes }: { readonly outcome: ChangeOutcome; readonly notes: readonly string[] },
 ): ExitCode {
+  const { out } = context;
   const code = outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
   if (options.format === 'json') {
     out.print(
@@ -116,11 +111,8 @@ export function report(
     if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
   for (const line of decisionLines(outcome.questions)) out.print(line);
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
-  if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
-  if (outcome.outcome === 'written') for (const { path, change } of outcome.files) out.print(`${change} ${path}`);
-  const summary = outcome.outcome === 'dry-run' ? previewSummary(outcome) : null;
-  for (const note of summary === null ? notes : [summary, ...notes])
-    out.note(note.replace(' To change that: ', '\n  To change that: '));
+  printFiles(context, outcome);
+  for (const line of noteLines(notes)) out.note(line);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

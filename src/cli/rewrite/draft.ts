@@ -5,7 +5,7 @@ import { recordUndo } from '../../rewrite/engine/undo-records.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
-import type { Description } from '../git/description.js';
+import { quoteMarkup, type Description, type Quote, type Section } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
 import { progressPrinter } from '../progress-line.js';
@@ -21,7 +21,8 @@ import {
   publishCommand,
   uncommittedProofFiles,
 } from './proof.js';
-import { ANSWERS_TITLE } from './sections.js';
+import { isWarning } from './notes.js';
+import { ANSWERS_TITLE, BEFORE_MERGE_TITLE } from './sections.js';
 import { observedLines, proveCommand } from '../../plan/proof-text.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 
@@ -46,9 +47,6 @@ const untyped = 'The changed files are JavaScript, so there was no type check. R
 const unlinted =
   "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you merge.";
 
-const otherBytes =
-  'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
-
 export function branchWords({ about, name, label, branchLabel }: Job): string {
   // A label need not be unique.
   return `${about.stage}-${about.id === null ? (branchLabel ?? name) : `${label}-${about.id.slice(0, 6)}`}`;
@@ -62,7 +60,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),
-    sections: (quote) => job.sections(prepared, quote),
+    sections: (quote) => [beforeMerge(prepared, quote), ...job.sections(prepared, quote)],
   };
   if (prepared.reasons.length > 0)
     return {
@@ -80,7 +78,6 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const edited = inReadingOrder([...prepared.changes, ...answers], about.file);
   const changes = await withExemptions(context, [...edited, ...records]);
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
-  if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
   const draft = { refusal: null, changes, notes, description };
   return job.lastProof !== undefined && isProvable(prepared.changes, about.stage)
     ? withProof(context, options, job, draft)
@@ -138,6 +135,12 @@ function forCommit(options: ChangeOptions, refusal: ChangeOutcome): ChangeOutcom
 function inReadingOrder(changes: readonly Change[], handlerFile: string): readonly Change[] {
   const rank = ({ file, before }: Change): number => (file === handlerFile ? 0 : before === null ? 2 : 1);
   return changes.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** What a reviewer must not miss. */
+function beforeMerge({ followUps, typesChecked, changes }: Prepared, quote: Quote): Section {
+  const notes = [...followUps.filter(isWarning), ...typeNotes(typesChecked, changes)];
+  return { title: BEFORE_MERGE_TITLE, lines: notes.map((note) => quoteMarkup(note, quote)) };
 }
 
 export function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {

@@ -14,12 +14,12 @@ export function decisionLines(questions: readonly Question[] = []): readonly str
   const risks = listRisks(questions);
   return [
     ...questions.filter((each) => !isRisk(each)).flatMap(questionLines),
-    ...(risks === undefined ? [] : riskListLines(risks, 'this rewrite')),
+    ...(risks === undefined ? [] : riskListLines(risks)),
     questions.every(isRisk) ? IF_TOO_RISKY : IF_NONE_FITS,
   ];
 }
 
-export function questionLines({ id, text, choices, recommended }: Question): readonly string[] {
+function questionLines({ id, text, choices, recommended }: Question): readonly string[] {
   return [
     `Question: ${text}`,
     ...choices.flatMap((choice) => [
@@ -30,10 +30,10 @@ export function questionLines({ id, text, choices, recommended }: Question): rea
   ];
 }
 
-export function riskListLines(risks: RiskList, subject: string): readonly string[] {
+function riskListLines(risks: RiskList): readonly string[] {
   const isOne = risks.items.length === 1;
   return [
-    isOne ? `Risk of ${subject}:` : `Risks of ${subject}, worst first:`,
+    isOne ? 'Risk of this rewrite:' : 'Risks of this rewrite, worst first:',
     ...riskLines(risks),
     `  To say yes${isOne ? '' : ' to all of them'}: --accept ${risks.id}`,
   ];

@@ -5,6 +5,7 @@ import { recoveryCommand, SECOND_HALF } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
+import { isWarning } from './notes.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 
 // What a reviewer needs to know about a rewrite, for its commit and its pull request.
@@ -82,15 +83,26 @@ function describeDelivery(
   prepared: Prepared,
   quote: Quote,
 ): string {
-  if (hasRelay) return 'The service has a relay, so subscribers get each event twice once the relay has its route.';
-  const byRelay = 'A stored event is delivered only once the relay runs.';
+  const withdraws = prepared.changes.some(
+    ({ before, after }) => before !== null && countWithdrawing(after) > countWithdrawing(before),
+  );
+  const withdrawn = withdraws ? 'If that fails, the event is withdrawn and never sent, as today. ' : '';
+  if (hasRelay)
+    return `${withdrawn}The service has a relay, so subscribers get each event twice once the relay has its route.`;
+  const byRelay = `${withdrawn}A stored event is delivered only once the relay runs.`;
   const isPhp = findings[0]?.handler.file.endsWith('.php') === true;
   if (!isPhp && !prepared.changes.some(({ after }) => /\b[wW]ithOutbox\(/.test(after ?? ''))) return byRelay;
   if (recovery == null) return `${byRelay} ${quote(recoveryCommand(service))} has the service send it instead.`;
+  const cause = withdraws ? `${withdrawn}If the process dies before the send` : 'If that fails or the process dies';
   // The notes of the rewrite name each event that recovery cannot send, or not yet.
   return prepared.followUps.some((note) => /once a relay runs|add: recoverWith/.test(note))
-    ? 'Recovery sends a stored event whose publish has failed, with the exceptions below.'
-    : `If that fails or the process dies, the service sends the stored event itself, so nothing more is needed. ${SECOND_HALF}`;
+    ? `${cause}, recovery sends the stored event, with the exceptions below.`
+    : `${cause}, the service sends the stored event itself, so nothing more is needed. ${SECOND_HALF}`;
+}
+
+/** Counts the scopes that take their message back when its send fails. Comments do not count. */
+function countWithdrawing(source: string | null): number {
+  return source?.match(/^(?!\s*(?:\/?\*|\/\/)).*\bwithdraw: true\b/gm)?.length ?? 0;
 }
 
 function describeDuplicates({ subscribers, force }: HandlerChange, quote: Quote): string {
@@ -206,7 +218,7 @@ function topicOf(note: string): Topic {
 }
 
 function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
-  return notes.filter((note) => topicOf(note) === topic).map((note) => quoteMarkup(note, quote));
+  return notes.filter((note) => !isWarning(note) && topicOf(note) === topic).map((note) => quoteMarkup(note, quote));
 }
 
 /** What the rewrite has decided without a question. */
@@ -216,6 +228,7 @@ function defaults(prepared: Prepared, quote: Quote): Section {
 }
 
 export const ANSWERS_TITLE = 'Answers given';
+export const BEFORE_MERGE_TITLE = 'Before you merge';
 
 function decisions(prepared: Prepared, quote: Quote, force: string | undefined): Section {
   const { answers = {} } = prepared;

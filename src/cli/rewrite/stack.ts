@@ -17,6 +17,7 @@ import { migrationSummary, setUpSubject } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
 import { branchWords, draftOf, type Draft } from './draft.js';
 import type { Job } from './job.js';
+import { BEFORE_MERGE_TITLE } from './sections.js';
 import { shareDeclaration } from '../../editing/shared-declarations.js';
 import { undoPath } from '../../rewrite/engine/undo-records.js';
 import { findPendingBranches, type PendingBranch } from '../git/pending.js';
@@ -202,7 +203,12 @@ function withMergeNote(draft: Draft, note: (quote: Quote) => string): Draft {
     notes: [...draft.notes, note((text) => `'${text}'`)],
     description: {
       ...description,
-      sections: (quote) => [{ title: 'Before you merge', lines: [note(quote)] }, ...description.sections(quote)],
+      sections(quote) {
+        const sections = description.sections(quote);
+        const others = sections.filter(({ title }) => title !== BEFORE_MERGE_TITLE);
+        const earlier = sections.flatMap(({ title, lines }) => (title === BEFORE_MERGE_TITLE ? lines : []));
+        return [{ title: BEFORE_MERGE_TITLE, lines: [note(quote), ...earlier] }, ...others];
+      },
     },
   };
 }

@@ -16,8 +16,17 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
       choices.map((choice) => ({ id, value: choice.value, text: `${text} If so: ${choice.text}` })),
     );
   if (items.length === 0) return undefined;
-  const lines = items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`);
-  return { id: createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8), items };
+  // The texts quote code, which the rewrite of another handler may edit.
+  return { id: hashOf(items.map(({ id, value }) => `${id}=${value}`)), items };
+}
+
+/** Returns the id of a list, and the one that releases up to 0.4 printed for it. */
+export function idsOf({ id: own, items }: RiskList): readonly string[] {
+  return [own, hashOf(items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`))];
+}
+
+function hashOf(lines: readonly string[]): string {
+  return createHash('sha256').update(lines.toSorted().join('\n')).digest('hex').slice(0, 8);
 }
 
 export function answersAccepting({ items }: RiskList): Readonly<Record<string, string>> {

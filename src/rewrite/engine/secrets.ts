@@ -1,29 +1,31 @@
-import type { Verdict } from './verdict.js';
+/** What the owner is told about a stored payload. A broker forgets a message soon; the outbox and its backups keep it. */
 
 const SECRET =
-  /(?:^|_)(?:pass(?:word|wd|phrase)(?:_hash)?|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset|verification|magic|invite|activation)_(?:code|link|url))$/;
+  /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset|verification|magic|invite|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
 
-const REMEDY =
-  "To encrypt the payload, or to clear it once sent, see 'Sensitive payloads' in outboxify's docs/operations.md.";
+export const WARNING = 'Warning: ';
 
-/** A broker forgets a message soon. The outbox keeps it, where other people and the backups can read it. */
-export function noteSecretFields(verdict: Verdict, message: string, fields: readonly string[]): void {
-  verdict.notes.add(() => describeSecrets(message, fields));
+export function isIdName(name: string): boolean {
+  return /(?:^id|Id|_id)s?$/.test(name);
 }
 
-export function describeSecrets(message: string, fields: readonly string[]): string | null {
-  const names = fields.filter((name) =>
-    SECRET.test(
-      name
-        .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
-        .replaceAll('-', '_')
-        .toLowerCase(),
-    ),
+function isSecretName(name: string): boolean {
+  return SECRET.test(
+    name
+      .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
+      .replaceAll('-', '_')
+      .toLowerCase(),
   );
-  if (names.length === 0) return null;
-  return `${message} appears to hold a secret (${names.map((name) => `'${name}'`).join(', ')}). It is now stored unencrypted in the outbox table, and so in backups and replicas, until its row is purged. Send an id instead, or restrict who can read that table. ${REMEDY}`;
 }
 
-export function describeUnseenFields(message: string): string {
-  return `The source does not show all fields of ${message}. They are now stored in plain text in the outbox table, even those that the service encrypts in its own tables. ${REMEDY}`;
+/** Returns null if no field is named like a secret. `model` is that of a row which the message holds whole. */
+export function describeSecrets(message: string, fields: readonly string[], model?: string): string | null {
+  const names = [...new Set(fields)].filter(isSecretName);
+  if (names.length === 0) return null;
+  const whole = model === undefined ? '' : `a whole ${model}, and with it `;
+  return `${WARNING}${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.`;
+}
+
+export function describeUnseenFields(values: string): string {
+  return `The fields of ${values} cannot be seen. The outbox stores them in plain text.`;
 }

@@ -1,10 +1,11 @@
 import { shortName } from '../../../ir/php.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { isInService } from '../../../workspace/services.js';
-import { noteSecretFields } from '../../engine/secrets.js';
+import { describeSecrets, describeUnseenFields, isIdName } from '../../engine/secrets.js';
 import { questionId } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Plan } from './plan-state.js';
+import { describe, enclosingFunction, findAll, ofType, type Located } from '../source/nodes.js';
 import { findMethod, propertiesOf, type PhpClass } from '../source/project.js';
 import { isEntity } from '../trace/entities.js';
 import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../engine/questions/messages.js';
@@ -26,7 +27,7 @@ export function checkMessage(plan: Plan, message: string): void {
 function noteFields(plan: Plan, message: string): void {
   const { code, verdict } = plan;
   const subject = `'${shortName(message)}'`;
-  if (code.project.findClass(message) === null) return noteUnseenFields(plan, subject);
+  if (code.project.findClass(message) === null) return verdict.notes.add(describeUnseenFields(subject));
   const [names, unseen] = [new Set<string>(), new Set<string>()];
   // The loop also visits the classes that it adds.
   const owners = new Set([...familyOf(code, message), ...code.project.descendants(message)]);
@@ -34,22 +35,34 @@ function noteFields(plan: Plan, message: string): void {
     for (const { name, type, node } of propertiesOf(owner)) {
       names.add(name);
       const held = type === null ? null : code.project.findClass(type);
-      if (held !== null && held.node.type !== 'interface_declaration' && !isEntity(code, held))
+      if (held !== null && isEntity(code, held)) {
+        const columns = familyOf(code, held.name).flatMap((each) => propertiesOf(each).map((column) => column.name));
+        verdict.notes.add(() => describeSecrets(subject, columns, shortName(held.name)));
+      } else if (held !== null && held.node.type !== 'interface_declaration')
         familyOf(code, held.name).forEach((each) => owners.add(each));
-      else if (!PLAIN_TYPE.test(sourceOf(owner.file, fieldOf(node, 'type'))) && !/(?:^id|Id)s?$/.test(name))
+      else if (!PLAIN_TYPE.test(sourceOf(owner.file, fieldOf(node, 'type'))) && !isIdName(name))
         unseen.add(`'${name}'`);
     }
   }
-  noteSecretFields(verdict, subject, [...names]);
-  if (unseen.size > 0) noteUnseenFields(plan, `${[...unseen].slice(0, 5).join(', ')} in ${subject}`);
+  verdict.notes.add(() => describeSecrets(subject, [...names]));
+  if (unseen.size > 0) verdict.notes.add(describeUnseenFields(`${[...unseen].slice(0, 5).join(', ')} in ${subject}`));
 }
 
 const PLAIN_TYPE = /^(?:[?|\\]*(?:int|float|bool|string|null|DateTime\w*|U[ul]id\w*)\b)+$/i;
 
-export function noteUnseenFields({ verdict }: Plan, subject: string): void {
-  verdict.notes.add(
-    `The fields of ${subject} cannot be seen. They are stored unencrypted in the outbox table until the row is purged. If they may be secret or personal, see "Sensitive payloads" in docs/operations.md.`,
-  );
+/** Names the secrets among the array keys that a call of a client sends, in its arguments or through variables. */
+export function noteCallSecrets({ verdict }: Plan, call: Located): void {
+  const assignments = findAll([enclosingFunction(call.node) ?? call.node], ofType('assignment_expression'));
+  // The loop also visits the texts that it adds.
+  const texts = new Set([sourceOf(call.file, call.node)]);
+  for (const text of texts)
+    for (const each of assignments) {
+      const [variable] = /^\$(?!this\b)\w+/.exec(sourceOf(call.file, each)) ?? [];
+      if (variable !== undefined && text.match(/\$\w+/g)?.includes(variable) === true && !isIdName(variable.slice(1)))
+        texts.add(sourceOf(call.file, each));
+    }
+  const keys = [...texts].flatMap((text) => text.match(/(?<=['"])[\w-]+(?=['"](?:\s*=>|\]\s*=[^=]))/g) ?? []);
+  verdict.notes.add(() => describeSecrets(`the message of ${describe(call)}`, keys));
 }
 
 /** The class with its parents. */

@@ -9,7 +9,7 @@ import { findStoredCalls, isThroughPort, rewritePortCall, type StoredCalls } fro
 import { stepsBelow } from './client-calls.js';
 import { renderClientRoutes } from '../../../generate/symfony/client-route.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';
-import { checkConsumer, checkMessage, noteUnseenFields } from '../rules/messages.js';
+import { checkConsumer, checkMessage, noteCallSecrets } from '../rules/messages.js';
 import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkSends } from '../rules/sends.js';
 import { checkConnection } from '../rules/connection.js';
@@ -76,7 +76,7 @@ export function checkMessages(
     checkMessage(plan, message);
     checkConsumer(plan, message);
   }
-  if (clientCalls.length > 0) noteUnseenFields(plan, "the client's message");
+  for (const call of clientCalls) noteCallSecrets(plan, call);
   return [
     ...new Set([
       ...dispatched,

@@ -8,7 +8,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Verdict } from '../../engine/verdict.js';
 import type { Finding } from '../../../core/finding.js';
 import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
-import { unseenFieldNotes } from '../rules/unseen-fields.js';
+import { payloadNotes } from '../rules/payload.js';
 import type { Code } from '../trace/code.js';
 import { describe } from '../trace/trace.js';
 import { checkOutbox } from '../rules/service-rules.js';
@@ -80,7 +80,7 @@ export function finishScopes(
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [summary, ...verdict.notes, ...unseenFieldNotes(code, findings)],
+    followUps: [summary, ...verdict.notes, ...payloadNotes(code, findings)],
     answers,
     protection,
   };

@@ -13,7 +13,7 @@ import { findDatabase, writeDatabase } from './inbox/database.js';
 import { askAboutEffect, markIdempotent } from './inbox/idempotent.js';
 import { findDelivery, forwardDelivery } from './inbox/message.js';
 import { markOtherWrites } from './inbox/other-database.js';
-import { unseenFieldNotes } from '../rules/unseen-fields.js';
+import { payloadNotes } from '../rules/payload.js';
 import { checkRetries } from '../rules/retries.js';
 import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
 import { lacksAttributes } from '../rules/inbox-headers.js';
@@ -216,7 +216,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     followUps: [
       hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING,
       ...verdict.notes,
-      ...unseenFieldNotes(code, events.length > 0 ? findings : []),
+      ...payloadNotes(code, events.length > 0 ? findings : []),
     ],
     answers: verdict.answered,
   };

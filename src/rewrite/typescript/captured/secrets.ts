@@ -1,4 +1,4 @@
-import { describeSecrets } from '../../engine/secrets.js';
+import { describeSecrets, isIdName } from '../../engine/secrets.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -10,7 +10,7 @@ import { describe, type Frame, type PublishStep } from '../trace/trace.js';
 const MAX_NODES = 2_000;
 
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
-  verdict.notes.add(() => describeSecrets(`The message of ${describe(step.call)}`, findNames(code, step)));
+  verdict.notes.add(() => describeSecrets(`the message of ${describe(step.call)}`, findNames(code, step)));
 }
 
 /** Returns the names of the fields and variables from which the arguments of a publish are built. */
@@ -22,10 +22,13 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
     seen.add(node);
     if (ts.isPropertyAssignment(node)) {
       if (host !== call && node.name.getText() === 'client') return;
+      if (isIdName(node.name.getText())) return;
       names.add(node.name.getText().replace(/['"]/g, ''));
       visit(node.initializer, frame);
     } else if (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) {
-      names.add(ts.isIdentifier(node) ? node.text : node.name.text);
+      const name = ts.isIdentifier(node) ? node.text : node.name.text;
+      if (isIdName(name)) return;
+      names.add(name);
       const value = followFurther(code, { node, frame });
       visit(value.node, value.frame);
       // A text that is rendered from a token holds it: `const { html } = render(link)`.

@@ -3,6 +3,7 @@ import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { findCodeFile } from '../../../generate/code/language.js';
 import { renderSupportFiles } from '../../../generate/code/support-files.js';
+import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { findCall, lineOf, walk } from '../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../editing/project.js';
@@ -54,11 +55,23 @@ export function noteExactAssertions(findings: HandlerFindings, context: CodemodC
       ];
 }
 
+export function hasTests(file: string, workspace: Workspace): boolean {
+  return projectOf(workspace).filesMentioning(importedAs(file)).some(isTestFile);
+}
+
+/** Returns how an import of a file ends. */
+function importedAs(file: string): string {
+  return `/${file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '')}`;
+}
+
 function findAssertions(findings: HandlerFindings, context: CodemodContext): readonly ts.Node[] {
   const clues = cluesOf(findings, context);
   const project = projectOf(context.workspace);
-  const stem = findings[0].handler.file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '');
-  return [...new Set([`/${stem}`, ...clues.events].flatMap((text) => project.filesMentioning(text)))]
+  return [
+    ...new Set(
+      [importedAs(findings[0].handler.file), ...clues.events].flatMap((text) => project.filesMentioning(text)),
+    ),
+  ]
     .filter(isTestFile)
     .flatMap((file) => {
       const source = project.source(file);

@@ -1,4 +1,6 @@
 /** Writes the captures of a quiet scope, and returns its options. */
+import { ts } from '../../../core/typescript.js';
+import { lineOf } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { renderEvents } from '../captured/options.js';
@@ -61,7 +63,7 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
   const compensation = findCompensation(state, sends);
   if (compensation !== null)
     verdict.notes.add(
-      `If a send fails, ${describe(compensation)} may undo or repeat the work. The message is then withdrawn from the outbox, and not delivered later.`,
+      `If a send fails, ${describeReaction(compensation)} may undo or repeat the work. The message is then withdrawn from the outbox, and not delivered later.`,
     );
   const { style } = edits.set.open(fileOf(span.fn));
   const hasQueries = state.steps.some(
@@ -93,6 +95,11 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
     events,
     renderOptions: (isDecorator) => `{ ${[...renderEvents(events, style, isDecorator), ...fields].join(', ')} }`,
   };
+}
+
+function describeReaction(node: ts.Node): string {
+  const isCatch = ts.isBlock(node) && ts.isCatchClause(node.parent);
+  return isCatch ? `the 'catch' at ${fileOf(node)}:${lineOf(node)}` : describe(node);
 }
 
 function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): boolean {

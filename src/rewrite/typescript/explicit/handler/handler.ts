@@ -12,7 +12,7 @@ import { freeName, takenNames } from '../../../../editing/scope.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { refuse } from '../../../engine/refusal.js';
 import { findConnections } from '../../captured/broker-connections.js';
-import { unseenFieldNotes } from '../../rules/unseen-fields.js';
+import { payloadNotes } from '../../rules/payload.js';
 import { isRewritable } from '../../stacks/supported.js';
 import { Code } from '../../trace/code.js';
 import { calledBy } from '../../trace/origins.js';
@@ -228,8 +228,8 @@ export function finishHandler(
       ({ name, aggregate }) =>
         `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
     );
-  const unseen = unseenFieldNotes(new Code(code.context), code.findings);
-  const followUps = [...notes, ...withoutId, ...unseen, ...new Set(events.flatMap(({ note }) => note.followUps))];
+  const payloads = payloadNotes(new Code(code.context), code.findings);
+  const followUps = [...notes, ...withoutId, ...payloads, ...new Set(events.flatMap(({ note }) => note.followUps))];
   const unresolvedRouteIn = events.some(({ needsRoute }) => needsRoute) ? routesFile(code.context) : undefined;
   const edits = finishEdits(code.edits);
   return withExplicitCode({ kind: 'edits', edits, followUps, unresolvedRouteIn }, code.context, 'outbox');

@@ -1,0 +1,111 @@
+/** What stands below the table of `--all`: each warning, refusal, question and risk once, however many rows have it. */
+import { groupBy } from '../../core/group.js';
+import { shellWord } from '../../core/invocation.js';
+import { getOrMake } from '../../core/memo.js';
+import type { Question, Reason } from '../../core/outcome.js';
+import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
+import { isRisk } from '../../rewrite/engine/risks.js';
+import { WARNING } from '../../rewrite/engine/secrets.js';
+import { oneLine } from '../git/description.js';
+import { isWarning } from './notes.js';
+
+interface Source {
+  readonly reasons?: readonly Reason[];
+  readonly questions?: readonly Question[];
+  readonly notes?: readonly string[];
+}
+
+export interface Remark {
+  /** What the table calls it, such as `question 2`. */
+  readonly label: string;
+  readonly text: string;
+  readonly rows: ReadonlySet<Source>;
+  /** The questions that have this text, each under its own id. */
+  readonly questions: readonly Question[];
+}
+
+interface Entry {
+  readonly row: Source;
+  readonly text: string;
+  readonly question?: Question;
+}
+
+export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
+  const kinds = [...questionKinds.keys()];
+  const asked = rows
+    .flatMap((row) => (row.questions ?? []).map((question) => ({ row, text: question.text, question })))
+    .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
+  const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
+  const warnings = rows.flatMap((row) =>
+    (row.notes ?? []).filter(isWarning).map((note) => ({ row, text: note.slice(WARNING.length) })),
+  );
+  const refusals = rows.flatMap((row) => {
+    const [first, ...more] = row.reasons ?? [];
+    const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
+    return first === undefined ? [] : { row, text: `${first.message} (${first.code})${rest}` };
+  });
+  return [
+    ...numbered('warning', warnings),
+    ...numbered('reason', refusals),
+    ...numbered(
+      'question',
+      byChoices.filter(({ question }) => !isRisk(question)),
+    ),
+    ...numbered(
+      'risk',
+      byChoices.filter(({ question }) => isRisk(question)),
+    ),
+  ];
+}
+
+function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
+  const alike = groupBy(entries, ({ text, question }) => text + (question === undefined ? '' : choicesKey(question)));
+  return [...alike.values()].map((group, index) => ({
+    label: `${noun} ${index + 1}`,
+    text: group[0]?.text ?? '',
+    rows: new Set(group.map(({ row }) => row)),
+    questions: group.flatMap(({ question }) => question ?? []),
+  }));
+}
+
+function choicesKey({ id, choices }: Question): string {
+  return JSON.stringify([kindOf(id), choices]);
+}
+
+/** Remarks with the same choices form one paragraph, which ends with those choices. */
+export function remarkLines(remarks: readonly Remark[]): readonly string[] {
+  const paragraphs = new Map<string, Remark[]>();
+  for (const remark of remarks) {
+    const [question] = remark.questions;
+    const key = question === undefined ? remark.label.replace(/\d+/, '') : choicesKey(question);
+    getOrMake(paragraphs, key, (): Remark[] => []).push(remark);
+  }
+  return [...paragraphs.values()].flatMap((paragraph) => {
+    const question = paragraph[0]?.questions[0];
+    return ['', ...paragraph.flatMap(textLines), ...(question === undefined ? [] : choiceLines(question))];
+  });
+}
+
+function textLines({ label, text, questions }: Remark): readonly string[] {
+  const [first] = questions;
+  const kind = first === undefined ? '' : ` (${kindOf(first.id)})`;
+  const flags = questions
+    .filter((each) => !isRisk(each) && kindOf(each.id) !== 'gap')
+    .map(({ id, choices, recommended }) => {
+      const advice = recommended === undefined ? '' : `  Recommended: ${recommended.value}. ${recommended.reason}`;
+      return `  --answer ${shellWord(id)}=<${choices.map(({ value }) => value).join('|')}>${advice}`;
+    });
+  return [`${label.charAt(0).toUpperCase()}${label.slice(1)}${kind}: ${oneLine(text)}`, ...new Set(flags)];
+}
+
+function choiceLines(question: Question): readonly string[] {
+  const { id, choices, recommended } = question;
+  if (isRisk(question)) return choices.map(({ text }) => `  If so: ${text}`);
+  if (kindOf(id) !== 'gap') return choices.map(({ value, text }) => `  ${value}: ${text}`);
+  return [
+    ...choices.map(
+      ({ value, text }) => `  --answer gap=${value}${value === recommended?.value ? ' (recommended)' : ''}: ${text}`,
+    ),
+    "  With '--all', that answer is for every handler. To answer for one, name it instead.",
+  ];
+}
