@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { findMessageId, findQuestionKind, findRule } from '../../src/cli/explain/rules.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
+import { findLoggedIds, findPrintedIds } from './printed-ids.js';
 
 test('docs/reference.md is current (node scripts/reference.mjs)', () => {
   const current = execFileSync(process.execPath, ['scripts/reference.mjs', '--print'], { encoding: 'utf8' });
@@ -13,9 +15,23 @@ test.each([
   ['cache-table', /is a cache[^]*disabledHeuristics/],
   ['lock-in-span', /pg_advisory_unlock/],
   ['external', /is not offered/],
+  ['idle', /early commit[^]*idleMs/],
+  ['connection', /question of a rewrite[^]*early commit/],
   ['no-write', /safe publish[^]*refusal of a rewrite/],
 ])('explain %s has the details, and every meaning of the id', async (id, text) => {
   expect((await outboxify(['explain', id], { cwd: temporaryProject({}) })).stdout).toMatch(text);
+});
+
+test('explain knows every id that is printed (add a new one in src/cli/explain/ids)', () => {
+  const ids = [...new Set([...findPrintedIds(), ...findLoggedIds()])];
+  expect(ids).toEqual(expect.arrayContaining(['wire-by-hand', 'not-pushed', 'unknown-type', 'message-fault', 'idle']));
+  expect(ids.filter((id) => (findRule(id) ?? findQuestionKind(id) ?? findMessageId(id)) === null)).toEqual([]);
+});
+
+test('explain describes an error in the configuration while that is broken', async () => {
+  const cwd = temporaryProject({ 'package.json': '{}', 'outboxify.json': '{' });
+  const { code } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout);
+  expect(await outboxify(['explain', code], { cwd })).toMatchObject({ code: 0, stdout: expect.stringMatching(/JSON/) });
 });
 
 test('--help puts the shape of a table under Advanced', async () => {

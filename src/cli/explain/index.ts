@@ -10,8 +10,9 @@ import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, isProject, openContext, type CommandContext } from '../context.js';
 import { projectFacts } from '../facts.js';
 import type { ExplainOptions } from '../options.js';
+import { createUi } from '../ui.js';
 import { createPreview, type PreviewOf } from './preview.js';
-import { findQuestionKind, findRule, otherMeanings, ruleIds, type ExplainedRule } from './rules.js';
+import { findMessageId, findQuestionKind, findRule, otherMeanings, ruleIds, type ExplainedRule } from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
 import { findProof } from '../rewrite/proof.js';
@@ -19,11 +20,12 @@ import { progressPrinter } from '../progress-line.js';
 
 /** `outboxify explain <finding|handler|subscriber|rule>` */
 export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
+  const kind = findQuestionKind(options.subject) ?? findMessageId(options.subject);
+  // No function has a dash in its name. The id may be that of an error in the configuration, which is not read yet.
+  const rule = findRule(options.subject) ?? (options.subject.includes('-') ? kind : null);
+  if (rule) return printRule({ out: createUi(options) }, options, rule);
   const context = await openContext(options);
   const { out, workspace } = context;
-  const rule = findRule(options.subject);
-  if (rule) return printRule(context, options, rule);
-  const kind = findQuestionKind(options.subject);
   if (kind && !isProject(workspace)) return printRule(context, options, kind);
   // A rule that is misspelt has nothing to do with the folder.
   if (!isProject(workspace) && nearestNames(options.subject, ruleIds()).length > 0)
@@ -47,7 +49,7 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   return exitCode.ok;
 }
 
-function printRule({ out }: CommandContext, { format }: ExplainOptions, rule: ExplainedRule): ExitCode {
+function printRule({ out }: Pick<CommandContext, 'out'>, { format }: ExplainOptions, rule: ExplainedRule): ExitCode {
   const text = [rule, ...otherMeanings(rule)].map((each) => ruleText(each, out.style)).join('\n\n');
   out.print(format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : text);
   return exitCode.ok;

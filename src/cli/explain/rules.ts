@@ -10,6 +10,10 @@ import { readRulePage } from '../../check/schema/rule-page.js';
 import { schemaRules } from '../../check/schema/rules.js';
 import { assumptions, heuristicIds, type HeuristicId } from '../../core/heuristic.js';
 import type { Problem } from '../../core/problem.js';
+import { earlyCommits } from './ids/early-commits.js';
+import { errors } from './ids/errors.js';
+import { notices } from './ids/notices.js';
+import { relayEvents } from './ids/relay-events.js';
 import { questionDetails } from './question-details.js';
 import { refusalDetails } from './refusal-details.js';
 
@@ -25,7 +29,11 @@ export interface ExplainedRule {
     | 'gate that is not met'
     | 'rule of check'
     | 'result of prove'
-    | 'question of a rewrite';
+    | 'question of a rewrite'
+    | 'error'
+    | 'note of a command'
+    | "event in the relay's log"
+    | 'reason for an early commit';
   readonly text: string;
   readonly pain: string | null;
   readonly cure: string | null;
@@ -64,6 +72,23 @@ export function findQuestionKind(id: string): ExplainedRule | null {
       };
 }
 
+/** Looks an id up among those of errors, notes and logs. */
+export function findMessageId(id: string): ExplainedRule | null {
+  return messageIds().find((each) => each.id === id) ?? null;
+}
+
+function messageIds(): readonly ExplainedRule[] {
+  return [
+    ...plain('error', errors),
+    ...plain('note of a command', notices),
+    ...plain("event in the relay's log", relayEvents),
+    ...plain('reason for an early commit', earlyCommits).map((rule) => ({
+      ...rule,
+      pain: 'A crash after that commit can leave its writes without their event.',
+    })),
+  ];
+}
+
 export function ruleIds(): readonly string[] {
   return [...allRules(), ...pagedRules].map(({ id }) => id);
 }
@@ -93,7 +118,7 @@ function explainHeuristic(id: HeuristicId): ExplainedRule {
 
 /** Returns the rules of other groups that have the same id. */
 export function otherMeanings({ id, group }: ExplainedRule): readonly ExplainedRule[] {
-  return allRules().filter((rule) => rule.id === id && rule.group !== group);
+  return [...allRules(), ...messageIds()].filter((rule) => rule.id === id && rule.group !== group);
 }
 
 /** Returns all rules that have no page of their own. */

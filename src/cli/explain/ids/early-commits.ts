@@ -1,0 +1,15 @@
+/** Why a scope has committed before the end of its work, as `prove` and the metrics name it. */
+export const earlyCommits: Readonly<Record<string, string>> = {
+  clock: 'A statement read the time, which stands still in a transaction.',
+  connection: "The work also used a connection or transaction that is not the scope's own.",
+  contention: "A statement had to wait for another transaction's lock.",
+  idle: "The scope sent no statement for too long. Raise 'idleMs' if it waits for a slow call.",
+  inbox: 'A handler that the subscriber calls committed before its own work had ended.',
+  isolation: 'A transaction in the scope has its own isolation level or access mode.',
+  length: "The scope's transaction had too many statements.",
+  lock: "The work used a lock of the database's session.",
+  session: 'A stream, cursor or LISTEN needed a connection of its own.',
+  setting: 'A setting of the connection could not be read, or was made for another borrower.',
+  statement: 'A statement cannot run in a transaction, or may end it.',
+  transaction: 'A transaction of the work began after an earlier write.',
+};
