@@ -28,7 +28,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   check: [...reading, 'plan'],
   plan: [...reading, 'editing', 'rewrite', 'generate', 'check/schema'],
   report: [],
-  prove: ['plan', 'report'],
+  prove: ['analysis', 'editing', 'plan', 'report'],
   wizard: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report'],
   cli: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'prove', 'report', 'wizard'],
   'index.ts': [...reading, 'check/schema'],

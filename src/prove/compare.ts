@@ -1,5 +1,5 @@
 import { getOrMake } from '../core/memo.js';
-import type { TraceRecord, TracedMessage } from './record.js';
+import { isWithheld, type TraceRecord, type TracedMessage } from './record.js';
 
 /** Something that a handler did more often in one pass than in the other. */
 export interface Difference {
@@ -9,9 +9,17 @@ export interface Difference {
   readonly site: string;
 }
 
+interface Counted {
+  readonly isLate?: boolean;
+  readonly isWithheld?: boolean;
+  readonly site?: string;
+}
+
 interface Tally {
   all: number;
-  /** Without work that outlasts its scope, which the end of the process can cut off. */
+  /** Messages that a rollback took back. They match a send of the other pass, but were not published. */
+  withheld: number;
+  /** Without those, and without work that outlasts its scope, which the end of the process can cut off. */
   inTime: number;
   site: string;
   readonly rank: number;
@@ -23,18 +31,25 @@ export function compareCalls(first: readonly TraceRecord[], second: readonly Tra
   return [...new Map([...ones, ...others])]
     .sort(([, a], [, b]) => a.rank - b.rank)
     .flatMap(([what]): Difference[] => {
-      const { all: one = 0, inTime: oneInTime = 0, site = '' } = ones.get(what) ?? {};
-      const { all: other = 0, inTime: otherInTime = 0, site: otherSite = '' } = others.get(what) ?? {};
-      return oneInTime > other || otherInTime > one ? [{ what, counts: [one, other], site: site || otherSite }] : [];
+      const { all: one = 0, withheld = 0, inTime: oneInTime = 0, site = '' } = ones.get(what) ?? {};
+      const {
+        all: other = 0,
+        withheld: otherWithheld = 0,
+        inTime: otherInTime = 0,
+        site: otherSite = '',
+      } = others.get(what) ?? {};
+      const counts = [one - withheld, other - otherWithheld] as const;
+      return oneInTime > other || otherInTime > one ? [{ what, counts, site: site || otherSite }] : [];
     });
 }
 
 function tally(records: readonly TraceRecord[]): ReadonlyMap<string, Tally> {
   const tallies = new Map<string, Tally>();
-  const add = (rank: number, what: string, step: { readonly isLate?: boolean; readonly site?: string } = {}): void => {
-    const found = getOrMake(tallies, what, () => ({ all: 0, inTime: 0, site: '', rank }));
+  const add = (rank: number, what: string, step: Counted = {}): void => {
+    const found = getOrMake(tallies, what, () => ({ all: 0, withheld: 0, inTime: 0, site: '', rank }));
     found.all += 1;
-    found.inTime += step.isLate === true ? 0 : 1;
+    found.withheld += step.isWithheld === true ? 1 : 0;
+    found.inTime += step.isLate === true || step.isWithheld === true ? 0 : 1;
     found.site ||= step.site ?? '';
   };
   for (const { outcome, error, statements, messages, outsideCalls } of records) {
@@ -44,7 +59,8 @@ function tally(records: readonly TraceRecord[]): ReadonlyMap<string, Tally> {
       if (statement.hasFailed === true) add(1, `'${statement.text}' failed`, statement);
       add(3, `'${statement.text}' ran`, statement);
     }
-    for (const message of messages) add(4, `${nameOf(message)} was published`, message);
+    for (const message of messages)
+      add(4, `${nameOf(message)} was published`, { ...message, isWithheld: isWithheld(message) });
     for (const call of outsideCalls ?? []) add(5, `'${call.text}' left the process`, call);
   }
   return tallies;

@@ -2,8 +2,9 @@ import type { Protection } from '../core/outcome.js';
 import type { Observed, ProofVerdict } from '../core/proof.js';
 import { CRASH_LEAVES } from '../core/protection.js';
 import { count } from '../report/figures.js';
+import { findCause, type Cite } from './causes.js';
 import { compareCalls, type Difference } from './compare.js';
-import type { TraceRecord, TracedMessage } from './record.js';
+import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord } from './record.js';
 import type { ProofRuleId } from './rules.js';
 
 /** The records of one handler in each pass. */
@@ -20,13 +21,14 @@ export interface Judgement {
   /** Null if the handler is proved. */
   readonly rule: ProofRuleId | null;
   readonly summary: string;
+  /** What to do, where that is more exact than the rule's solution. */
+  readonly remedy?: string | undefined;
   /** Further differences. */
   readonly details: readonly string[];
 }
 
 export interface Surroundings {
-  /** Returns a site as ` (file:line)`, or nothing. */
-  readonly cite: (site: string) => string;
+  readonly cite: Cite;
   /** Message types that the relay has no route for. */
   readonly unrouted: readonly string[];
   /** What the handler's scope states, if that is a quiet one. */
@@ -41,15 +43,15 @@ const rowFaults: Readonly<Record<string, string>> = {
   changed: 'reads back from its row as another message',
 };
 
-export function notProved(reason: string, rule: ProofRuleId = 'not-proved'): Judgement {
-  return { verdict: 'not-proved', rule, summary: `not proved: ${reason}`, details: [] };
+export function notProved(reason: string, remedy?: string, rule: ProofRuleId = 'not-proved'): Judgement {
+  return { verdict: 'not-proved', rule, summary: `not proved: ${reason}`, remedy, details: [] };
 }
 
 export function judge(calls: Calls, surroundings: Surroundings): Judgement {
   const { off, on } = calls;
   if (off.length + on.length === 0) return { ...notProved(''), summary: 'not reached by this command' };
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
-    return notProved('the command sets OUTBOX_SCOPES itself', 'command-unreliable');
+    return notProved('the command sets OUTBOX_SCOPES itself', 'Remove that variable from it.', 'command-unreliable');
   return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings);
 }
 
@@ -70,7 +72,8 @@ function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): J
   if (summary !== undefined)
     return { verdict: 'differs', rule: 'behaviour-differs', summary: `DIFFERS: ${summary}`, details };
   const [example = ''] = noise.map((each) => describe(each, 'in one run without scopes', 'in another'));
-  return notProved(`the command differs from itself: ${example}`, 'command-unreliable');
+  const remedy = 'Restore its data with --reset, or leave out the tests that vary.';
+  return notProved(`the command differs from itself: ${example}`, remedy, 'command-unreliable');
 }
 
 function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings): Judgement | null {
@@ -95,7 +98,7 @@ function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings):
   if (protection !== undefined && messagesOf(on).every(({ isStored, isLate }) => !isStored && isLate !== true))
     details.push(nothingStored);
   const lost = unstored.length + undeliverable.length + apart.length;
-  const losses = describeLosses(Math.max(lost, checked.length + unstored.length), lost);
+  const losses = `a crash can lose ${lost} of ${count(Math.max(lost, checked.length + unstored.length), 'message')}`;
   return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, details };
 }
 
@@ -106,28 +109,46 @@ function findStoredApart({ messages }: TraceRecord): readonly string[] {
   );
 }
 
-function judgeCrash({ on, crash }: Calls, { protection }: Surroundings): Judgement {
-  const messages = messagesOf(on);
-  // With a gap, the write may be outside the scope.
-  const needsWrite = protection !== 'gap' || !messages.some(({ isStored }) => isStored);
+function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): Judgement {
+  const cause = findCause(on, cite, protection);
+  if (cause !== null) return notProved(cause.reason, cause.remedy);
   const rows = messagesOf(crash).flatMap(({ row }) => row ?? []);
-  if (needsWrite && on.every(({ statements }) => statements.length === 0))
-    return notProved("it ran only against mocks, or on a pool that is not joined (pass the tests' own to joinPool)");
-  if (messages.length === 0) return notProved('same statements, but no call published, or its publisher is a mock');
-  if (needsWrite && !on.some((call) => hasWritten(call) && call.messages.length > 0))
-    return notProved('same statements, but no call both wrote and published');
-  if (!messages.some(({ isStored }) => isStored))
-    return messages.some(({ isMocked }) => isMocked)
-      ? notProved(
-          'same statements, but it published only to mocks, and no row was committed (a mocked queue needs its name)',
-        )
-      : notProved('same statements, same messages, but each transaction was rolled back');
-  if (rows.length === 0) return notProved('same statements, same messages, but the crash pass did not reach it');
-  if (rows.includes('unreadable')) return notProved('same statements, same messages, but its rows could not be read');
-  const mocked = messages.every(({ isMocked }) => isMocked) ? ' (to a mocked client)' : '';
-  const losses = protection === 'gap' ? `its stated gap remains: ${CRASH_LEAVES.gap}` : describeLosses(rows.length, 0);
-  const summary = `same statements, same messages${mocked}; ${losses}`;
-  return { verdict: 'proved', rule: null, summary, details: [] };
+  if (rows.length === 0)
+    return notProved(
+      'the pass that drops sends did not get as far as its message',
+      'Run only the tests of this handler, and restore their data with --reset.',
+    );
+  if (rows.includes('unreadable'))
+    return notProved('its outbox rows could not be read back', "Let the tests' database user read the outbox.");
+  const compared = on.some(({ statements }) => statements.length > 0)
+    ? 'same statements and message fields'
+    : 'no statement in its scope, same message fields';
+  const parts = [
+    `${compared}, values not compared`,
+    `${rows.length} of ${count(rows.length, 'outbox row')} deliverable`,
+    ...describeConditions(on, cite),
+    ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
+  ];
+  return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [] };
+}
+
+/** Returns where the calls that prove a handler were unlike those of production. */
+function describeConditions(on: readonly TraceRecord[], cite: Cite): readonly string[] {
+  const messages = messagesOf(on);
+  const stored = messages.filter(hasRow);
+  const withheld = messages.filter((each) => isWithheld(each) && !hasRow(each)).length;
+  const stub = on
+    .filter((call) => call.messages.some(({ isReplayed }) => isReplayed))
+    .flatMap(({ stubs }) => stubs ?? [])
+    .find(({ obstacle }) => obstacle === undefined);
+  const isMocked = stored.every(({ isMocked }) => isMocked) && stored.some(({ isReplayed }) => isReplayed !== true);
+  return [
+    stored.every(({ isUncommitted }) => isUncommitted) && 'read inside a transaction that never committed',
+    withheld > 0 && `${count(withheld, 'message')} rolled back, not published`,
+    stub !== undefined && `the real '${stub.name}' ran after its stub${cite(stub.site)}, with the send dropped`,
+    isMocked && 'the client is a mock',
+    stored.every(({ isNamedByRoute }) => isNamedByRoute) && 'the destination was taken from the route',
+  ].filter((each) => each !== false);
 }
 
 export function observe(on: readonly TraceRecord[]): Observed {
@@ -151,31 +172,15 @@ export function findSideEffects(on: readonly TraceRecord[], { cite, protection }
     ...(protection === 'gap' ? [] : earlyCommits).map((reason) => `the scope committed early (${reason})`),
   ]);
   if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the legacy code sends`);
-  if (on.some((call) => call.outcome === 'returned' && call.messages.some(isWithheld)))
-    effects.push('if your tests run in a transaction that is rolled back, let them commit');
+  if (messagesOf(on).some((each) => isWithheld(each) && each.isUncommitted === true))
+    effects.push('its send now waits for the commit, so a test that rolls back does not see the message');
   return [...new Set(effects)];
-}
-
-function isWithheld({ isSent, isStored }: TracedMessage): boolean {
-  return !isSent && !isStored;
 }
 
 /** True if a call failed after it had written and published, although none of its own statements did. */
 function hasFailedToStore(call: TraceRecord): boolean {
   const hasOwnFault = call.statements.some(({ hasFailed }) => hasFailed === true);
   return call.outcome === 'threw' && !hasOwnFault && hasWritten(call) && call.messages.some(isWithheld);
-}
-
-function hasWritten({ statements }: TraceRecord): boolean {
-  return statements.some(({ isWrite, hasFailed, isLate }) => isWrite && hasFailed !== true && isLate !== true);
-}
-
-function messagesOf(records: readonly TraceRecord[]): readonly TracedMessage[] {
-  return records.flatMap(({ messages }) => messages);
-}
-
-function describeLosses(legacy: number, outbox: number): string {
-  return `crash after commit: legacy loses ${legacy}, outbox loses ${outbox}`;
 }
 
 function times(number: number): string {

@@ -4,8 +4,9 @@ import { groupBy } from '../core/group.js';
 import { runCommand, type CommandResult } from '../workspace/run-command.js';
 import { createSubfolder, withFreshFile } from '../workspace/scratch.js';
 import { compareCalls } from './compare.js';
+import { preparePreload, type PreloadPlan } from './preload.js';
 import { readTrace } from './read-trace.js';
-import { crashFile, type TraceRecord } from './record.js';
+import { crashFile, hasRow, type TraceRecord } from './record.js';
 
 export type PassKind = 'off' | 'on' | 'off-again' | 'crash';
 
@@ -22,6 +23,7 @@ export interface Trial {
   readonly cwd: string;
   /** An empty folder for traces and output. */
   readonly folder: string;
+  readonly functions: Omit<PreloadPlan, 'runsWrappers'>;
   /** Returns the records that count. */
   readonly select: (records: readonly TraceRecord[]) => readonly TraceRecord[];
   readonly onProgress: (kind: PassKind, elapsedMs: number) => void;
@@ -31,19 +33,34 @@ export interface Trial {
 /** Runs the command as often as it takes, and stops at the first pass that makes the others pointless. */
 export async function runPasses(trial: Trial): Promise<readonly Pass[]> {
   const passes: Pass[] = [];
+  let runsWrappers = true;
+  let number = 0;
   const run = async (kind: PassKind, spared: readonly string[] = []): Promise<Pass> => {
-    const pass = await runPass(trial, { kind, spared, earlier: passes });
+    number += 1;
+    const pass = await runPass(trial, {
+      kind,
+      spared,
+      number,
+      runsWrappers,
+      usualMs: passes[0]?.elapsedMs ?? Infinity,
+    });
     passes.push(pass);
     trial.onPass(pass);
     return pass;
   };
-  const off = await run('off');
+  let off = await run('off');
+  // A wrapper that runs after its stub takes time and may log, which a test can notice.
+  if (off.exitCode !== 0 && off.records.some(hasRunWrapper)) {
+    runsWrappers = false;
+    passes.pop();
+    off = await run('off');
+  }
   if (off.exitCode !== 0 || off.records.length === 0) return passes;
   const on = await run('on');
   if (on.exitCode !== 0 || differ(off.records, on.records)) await run('off-again');
   if (passes.some(({ exitCode }) => exitCode !== 0)) return passes;
   // A test that waits for a dropped message ends early. The next round spares its scope, and so gets further.
-  const storing = on.records.filter(({ messages }) => messages.some(({ isStored }) => isStored));
+  const storing = on.records.filter(({ messages }) => messages.some(hasRow));
   const checked = new Set<string>();
   while (storing.some(({ site }) => !checked.has(site))) {
     const { records, exitCode } = await run('crash', [...checked]);
@@ -55,6 +72,10 @@ export async function runPasses(trial: Trial): Promise<readonly Pass[]> {
   return passes;
 }
 
+function hasRunWrapper({ stubs }: TraceRecord): boolean {
+  return stubs?.some(({ obstacle }) => obstacle !== 'effect' && obstacle !== 'writes') === true;
+}
+
 function differ(first: readonly TraceRecord[], second: readonly TraceRecord[]): boolean {
   const [ones, others] = [groupBy(first, ({ site }) => site), groupBy(second, ({ site }) => site)];
   const sites = new Set([...ones.keys(), ...others.keys()]);
@@ -64,19 +85,22 @@ function differ(first: readonly TraceRecord[], second: readonly TraceRecord[]): 
 interface PassPlan {
   readonly kind: PassKind;
   readonly spared: readonly string[];
-  readonly earlier: readonly Pass[];
+  /** From 1. */
+  readonly number: number;
+  readonly runsWrappers: boolean;
+  readonly usualMs: number;
 }
 
-async function runPass(trial: Trial, { kind, spared, earlier }: PassPlan): Promise<Pass> {
-  const folder = createSubfolder(trial.folder, `${earlier.length + 1}-${kind}`);
+async function runPass(trial: Trial, { kind, spared, number, runsWrappers, usualMs }: PassPlan): Promise<Pass> {
+  const folder = createSubfolder(trial.folder, `${number}-${kind}`);
   trial.onProgress(kind, 0);
-  if (earlier.length > 0) await reset(trial);
-  const usualMs = earlier[0]?.elapsedMs ?? Infinity;
+  if (number > 1) await reset(trial);
+  const preload = preparePreload(folder, { ...trial.functions, runsWrappers });
   const run = (): Promise<CommandResult> =>
     runCommand({
       command: trial.command,
       cwd: trial.cwd,
-      env: { OUTBOX_SCOPES: kind.startsWith('off') ? 'off' : 'on', OUTBOX_TRACE: folder },
+      env: { ...preload, OUTBOX_SCOPES: kind.startsWith('off') ? 'off' : 'on', OUTBOX_TRACE: folder },
       logFile: path.join(folder, 'output.log'),
       // A scope can hang, and a test may wait for ever for a message that was dropped.
       limitMs: kind === 'crash' ? 3 * usualMs + 20_000 : 5 * usualMs + 60_000,

@@ -1,3 +1,5 @@
+import type { Place } from '../core/place.js';
+
 /**
  * What a run time writes for one call of a scope while `OUTBOX_TRACE` names a folder: one line of JSON in a `.jsonl` file.
  * If a record changes after its scope has ended, it is written again, and the last line with its id counts.
@@ -21,6 +23,10 @@ export interface TraceRecord {
   readonly messages: readonly TracedMessage[];
   /** HTTP requests and child processes. Null if the platform does not report them. */
   readonly outsideCalls: readonly TracedCall[] | null;
+  /** Calls of stubs that stand before a `capture` or a write. Null if the process lacks the preload, and missing for PHP. */
+  readonly stubs?: readonly TracedStub[] | null;
+  /** For PHP: whether the entity manager has connected to a database. */
+  readonly isConnected?: boolean;
   /** The longest that its transaction was open. Null if it began none. */
   readonly transactionMs: number | null;
   /** The reason for each. */
@@ -44,6 +50,17 @@ export interface TracedCall extends TracedStep {
   readonly isInTransaction: boolean;
 }
 
+export interface TracedStub {
+  /** Of the project's function that it replaces. */
+  readonly name: string;
+  /** Where the test makes it. */
+  readonly site: string;
+  /** Why the real function has not run after it. */
+  readonly obstacle?: 'writes' | 'effect' | 'unreachable' | 'stalls' | 'throws' | 'breaks-tests';
+  readonly effect?: Place & { readonly text: string };
+  readonly error?: string;
+}
+
 export interface TracedMessage {
   readonly type: string;
   /** As its route spells it, so a part that varies is `*`. */
@@ -55,13 +72,19 @@ export interface TracedMessage {
   readonly isLate?: boolean;
   /** A test has replaced the broker's client. */
   readonly isMocked: boolean;
+  /** It comes from a function that ran after its stub, and no client got it. */
+  readonly isReplayed?: boolean;
+  /** Its client is a mock without a name, so the destination is that of the route. */
+  readonly isNamedByRoute?: boolean;
   /** The client was called. */
   readonly isSent: boolean;
-  /** Its row has committed. */
+  /** Its row has committed, or is where its write is and needs no commit before the send. */
   readonly isStored: boolean;
+  /** Its row is in a transaction around the scope that has not committed, such as a test's. */
+  readonly isUncommitted?: boolean;
   /** The reason of an early commit between the last write and this message's row. */
   readonly afterEarlyCommit?: string;
-  /** Only in a crash pass: what was found when the committed row was read back. */
+  /** Only in a crash pass: what was found when the row was read back. */
   readonly row?: 'deliverable' | 'missing' | 'refused' | 'changed' | 'unreadable';
 }
 
@@ -70,3 +93,20 @@ export interface TracedMessage {
  * last 30 seconds. `prove` keeps touching it, so no leftover setting can drop anything. It holds a JSON list of sites to spare.
  */
 export const crashFile = 'drop-sends.json';
+
+export function hasWritten({ statements }: TraceRecord): boolean {
+  return statements.some(({ isWrite, hasFailed, isLate }) => isWrite && hasFailed !== true && isLate !== true);
+}
+
+export function messagesOf(records: readonly TraceRecord[]): readonly TracedMessage[] {
+  return records.flatMap(({ messages }) => messages);
+}
+
+export function hasRow({ isStored, isUncommitted }: TracedMessage): boolean {
+  return isStored || isUncommitted === true;
+}
+
+/** True for a message that no client got and no relay will send. */
+export function isWithheld({ isSent, isStored }: TracedMessage): boolean {
+  return !isSent && !isStored;
+}

@@ -25,7 +25,7 @@ const texts = {
   'not-proved': {
     title: 'The command shows nothing about a handler',
     severity: 'warning',
-    problem: 'The handler was not called, ran only against mocks, or never committed an event.',
+    problem: 'The handler was not called, or no call stored a message beside a write. Its line gives the cause.',
     solution: 'Give a test or script that starts the service and calls the handler on a real database.',
   },
   'scope-side-effect': {

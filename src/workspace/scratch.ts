@@ -12,6 +12,10 @@ export function createSubfolder(parent: string, name: string): string {
   return path.join(parent, name);
 }
 
+export function writeScratch(file: string, content: string): void {
+  writeFileSync(file, content);
+}
+
 export function removeScratch(fileOrFolder: string): void {
   rmSync(fileOrFolder, { recursive: true, force: true });
 }

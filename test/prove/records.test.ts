@@ -22,6 +22,14 @@ it('ignores order, and unawaited work that one run has cut off', () => {
   expect(compareCalls([call('a', 'a')], [call('a')])).toMatchObject([{ what: "'a' ran", counts: [2, 1] }]);
 });
 
+it('does not count a message that was rolled back as published', () => {
+  const publishing = (isSent) => ({ ...call(), messages: [{ type: 'a', destination: 'a', shape: '', isSent }] });
+  expect(compareCalls([publishing(true)], [publishing(false)])).toEqual([]);
+  expect(compareCalls([publishing(true), publishing(true)], [publishing(false), call()])).toMatchObject([
+    { what: "'a' was published", counts: [2, 0] },
+  ]);
+});
+
 it('leaves out the writes to the outbox and the inbox, and no others', () => {
   const record = call('INSERT INTO "app"."inbox" (id) VALUES (?)', 'inbox.updateOne', 'UPDATE inbox_mails SET a = ?');
   expect(withoutOwnStatements(record, ['inbox'])).toEqual(call('UPDATE inbox_mails SET a = ?'));

@@ -6,7 +6,7 @@ describe('the demo', { timeout: demoTimeoutMs }, () => {
     const { code, output } = await runDemo([]);
     expect(output).toContain('order.placed is gone');
     expect(output).toContain("the service has sent the event itself, and logged: outbox: recovered 'order.placed'");
-    expect(output).toContain('legacy loses 3, outbox loses 0');
+    expect(output).toContain('3 of 3 outbox rows deliverable');
     expect(output).toContain('Every event arrived, and had every effect once');
     expect(code).toBe(0);
   });

@@ -100,17 +100,34 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
       {
         name: 'order',
         verdict: 'proved',
-        summary: expect.stringMatching(/^same statements, same messages; its stated gap remains: .* loses the event$/),
+        summary: expect.stringMatching(/; 1 of 1 outbox row deliverable; its stated gap remains: .* loses the event$/),
         observed: { outsideCalls: [], earlyCommits: 0 },
       },
-      { name: 'receive', verdict: 'proved', summary: expect.stringContaining('legacy loses 2, outbox loses 0') },
-      { name: 'restock', verdict: 'proved', summary: expect.stringContaining('legacy loses 1, outbox loses 0') },
+      {
+        name: 'receive',
+        verdict: 'proved',
+        summary: 'same statements and message fields, values not compared; 2 of 2 outbox rows deliverable',
+      },
+      { name: 'restock', verdict: 'proved', summary: expect.stringContaining('1 of 1 outbox row deliverable') },
       { name: 'scrap', verdict: 'not-proved', summary: 'not reached by this command' },
       { name: 'ship', verdict: 'proved', observed: { calls: 1, outsideCalls: [] } },
     ]);
     expect(passes.map(({ kind, exitCode }) => `${kind} ${exitCode}`)).toEqual(['off 0', 'on 0', 'crash 1', 'crash 0']);
     expect(problems).toMatchObject([{ rule: 'not-proved', severity: 'warning', file: 'src/depot.js' }]);
     expect(stderr).toMatch(/^Running[^]*configured for[^]*Scopes off/);
+    expect(code).toBe(0);
+  });
+
+  it('reads the rows of a test that rolls back inside its transaction', async () => {
+    const { code, stdout } = await prove(`const client = await pool.connect();
+      await client.query('BEGIN');
+      pool.query = (...args) => client.query(...args);
+      await ship(id());
+      await restock(id());
+      await client.query('ROLLBACK');`);
+    for (const name of ['ship', 'restock'])
+      expect(stdout).toMatch(new RegExp(`${name} .*row deliverable; read inside a transaction that never committed`));
+    expect(await database.rows('outbox')).toEqual([]);
     expect(code).toBe(0);
   });
 
@@ -134,8 +151,10 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
       `${serve} for (const each of [restock, receive, ship, order]) await each(id());`,
     );
     expect(stdout).toMatch(/restock +1 call +LOSES: '.*' was sent without a row, after an early commit \(session\)/);
-    expect(stdout).toMatch(/receive +1 call +LOSES: '.*' was stored after an early commit \(session\).*outbox loses 1/);
-    expect(stdout).toMatch(/ship +1 call +same statements.*outbox loses 0\n +the scope committed early \(session\)/);
+    expect(stdout).toMatch(
+      /receive +1 call +LOSES: '.*' was stored after an early commit \(session\).*lose 1 of 1 message/,
+    );
+    expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
     expect(stdout).toMatch(/order +1 call +same statements.*stated gap.*\n(?! )/);
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);
@@ -175,7 +194,12 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
 
   it.each([
     ["await ship(id()); throw new Error('no seed');", [], 1, /fails already with scopes off[^]*no seed/],
-    ['pool.query = async () => ({}); await ship(id());', [], 1, /not proved: it ran only against mocks/],
+    [
+      'pool.query = async () => ({}); await ship(id());',
+      [],
+      1,
+      /not proved: no statement .* is mocked .*\n +fix .*joinPool/,
+    ],
     ['await ship(id());', ['scrap'], 1, /reached none of these handlers/],
     ['await ship(id());', ['--reset', 'exit 3'], 2, /--reset failed \(exit code 3\)/],
     ['', ['shipp'], 2, /Did you mean 'ship'/],

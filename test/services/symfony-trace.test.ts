@@ -198,6 +198,8 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
         $db->beginTransaction(); ${place('storeOnly')} $db->rollBack();
         $db->beginTransaction(); ${place('storeOnly', 2)} $db->commit();`);
       expect(records.map(({ messages }) => messages[0]?.isStored)).toEqual([false, true]);
+      expect(records.map(({ messages }) => messages[0]?.isUncommitted)).toEqual([true, undefined]);
+      expect(records.map(({ isConnected }) => isConnected)).toEqual([true, true]);
     });
 
     it('let a transaction commit whose row cannot be read', async () => {

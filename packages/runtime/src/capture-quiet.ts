@@ -9,6 +9,7 @@ import { findMock, lacksSettings } from './mocks.js';
 import { PendingCall } from './pending-call.js';
 import type { Quiet, QuietMessage } from './scope-quiet.js';
 import { reportStoreFailure, reportUnknownClient, reportUnstored } from './scope-reports.js';
+import { findPreload } from './scope-trace.js';
 import { bindToScope, nameOf, outside, quietOf } from './scope.js';
 import type { Frame, SendMode } from './scope.js';
 
@@ -40,7 +41,8 @@ export function publishQuietly(publish: Publish): unknown {
   const quiet = quietOf(frame.scope);
   const mock = findMock(call.client, call.method);
   const isDouble = mock !== null || lacksSettings(call.client, bus.clientFields);
-  if (quiet === null || !(isDouble ? quiet.usesDatabase : quiet.hasPool)) {
+  // `prove` needs the row of a mock's message even if the scope has no statement.
+  if (quiet === null || !(isDouble && findPreload() === undefined ? quiet.usesDatabase : quiet.hasPool)) {
     reportUnstored(nameOf(frame.scope), 'no-write', 1);
     return send(call.args);
   }

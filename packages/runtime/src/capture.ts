@@ -9,7 +9,7 @@ import type { OnSent } from './legacy-send.js';
 import { findMock, isTestRun, lacksSettings } from './mocks.js';
 import { isQuiet } from './scope-quiet.js';
 import { reportUnknownClient, reportUnstored } from './scope-reports.js';
-import { currentTrace } from './scope-trace.js';
+import { currentTrace, findPreload } from './scope-trace.js';
 import type { Trace } from './scope-trace.js';
 import { traceMessages } from './scope-trace-messages.js';
 import { commitScope, currentEventIds, frames, nameOf, outside, runtime, switchedOff, track } from './scope.js';
@@ -73,7 +73,7 @@ export interface Bus {
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
-  const isWatched = frame !== null || traceFor(bus) !== null || switchedOff.getStore() !== undefined;
+  const isWatched = frame !== null || traceFor(bus) !== null || (switchedOff.getStore() ?? findPreload()) !== undefined;
   if (!isWatched || client === null || client === undefined) return client;
   const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
   const get =
@@ -144,12 +144,14 @@ function traceFor({ transport }: Bus): Trace | null {
 }
 
 /** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
-function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown {
+function publish(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send): unknown {
   const trace = traceFor(bus);
+  const given = { bus, call: written, send: sendWritten, routes: trace?.routes ?? [], marks: {} };
+  const { call, send, marks } = findPreload()?.adapt(given) ?? given;
   const sendAtOnce = (): unknown => send(switchedOff.getStore() === undefined ? call.args : withOwnIds(bus, call));
   if (trace === null) return frame === null ? sendAtOnce() : defer(frame, bus, call, send);
   const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
-  const traced = traceMessages(trace, previewRows(trace.routes, bus, call), isMocked);
+  const traced = traceMessages(trace, previewRows(trace.routes, bus, call), { isMocked, ...marks });
   if (frame === null) return traced.send(sendAtOnce);
   const sendTraced: Send = (args, onSent) => traced.send(() => send(args, onSent));
   if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, (rows) => traced.link(rows));

@@ -1,7 +1,7 @@
 import { allows } from './delivery.js';
 import type { CapturedRoute, Delivery } from './delivery.js';
 import { inTrace, tracing } from './scope-trace.js';
-import type { Trace, TracedRow } from './scope-trace.js';
+import type { Step, Trace, TracedRow } from './scope-trace.js';
 import { maskIds, shapeOf } from './scope-trace-text.js';
 
 /** The messages of one call of a client, in a trace. */
@@ -12,10 +12,10 @@ export interface TracedCall {
 }
 
 /** `rows` is null if the call cannot be read, as that of a mock without a name. */
-export function traceMessages(trace: Trace, rows: readonly TracedRow[] | null, isMocked: boolean): TracedCall {
+export function traceMessages(trace: Trace, rows: readonly TracedRow[] | null, marks: Step): TracedCall {
   const unread = { type: trace.routes[0]?.type ?? '', destination: '', shape: '' };
   const updates = (rows?.map((row) => describeRow(row, trace.routes)) ?? [unread]).map((message) =>
-    trace.add('messages', { ...message, isMocked, isSent: false, isStored: false }),
+    trace.add('messages', { ...message, ...marks, isSent: false, isStored: false }),
   );
   return {
     send(call) {

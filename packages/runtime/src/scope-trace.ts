@@ -22,7 +22,7 @@ export interface TracedRow {
   readonly delivery?: string;
 }
 
-type Steps = Record<'statements' | 'messages' | 'outsideCalls', Step[]>;
+type Steps = Record<'statements' | 'messages' | 'outsideCalls' | 'stubs', Step[]>;
 
 /** Changes fields of a step that is recorded already. */
 export type UpdateStep = (fields: Step) => void;
@@ -52,6 +52,17 @@ const stateKey = Symbol.for('outboxify.trace.v1');
 if (!Reflect.has(globalThis, stateKey)) Reflect.set(globalThis, stateKey, initial);
 export const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
 
+/** What `prove` loads into the processes of its command, to see past the stubs of tests. */
+interface Preload {
+  /** Returns a publish with the client and the send that it is to use, and fields for its messages in the trace. */
+  adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
+}
+
+export function findPreload(): Preload | undefined {
+  if (tracing.folder === '') return undefined;
+  return Reflect.get(globalThis, Symbol.for('outboxify.preload.v1')) as Preload | undefined;
+}
+
 /** A timer or socket keeps its context for ever, so a trace takes only this much after its work has ended. */
 const lateLimits = { ms: 5_000, steps: 200 };
 
@@ -80,7 +91,7 @@ export class Trace {
   private readonly earlyCommits: string[] = [];
   /** The reason of an early commit that no write has followed. */
   private afterEarlyCommit: string | undefined;
-  private steps: Steps = { statements: [], messages: [], outsideCalls: [] };
+  private steps: Steps = { statements: [], messages: [], outsideCalls: [], stubs: [] };
   private transaction: TransactionTrace | undefined;
   private transactionMs: number | null = null;
   private workEndedAt: number | null = null;
@@ -124,7 +135,7 @@ export class Trace {
       each.ending = { outcome: 'repeated' };
       each.write();
     }
-    this.steps = { statements: [], messages: [], outsideCalls: [] };
+    this.steps = { statements: [], messages: [], outsideCalls: [], stubs: [] };
     this.workEndedAt = null;
     this.transaction = scope && transactionOf(scope);
     this.transaction?.traces.push(this);
@@ -189,6 +200,7 @@ export class Trace {
         ...this.ending,
         ...this.steps,
         outsideCalls: tracing.stopWatching === null ? null : this.steps.outsideCalls,
+        stubs: findPreload() === undefined ? null : this.steps.stubs,
         transactionMs: this.transactionMs,
         earlyCommits: this.earlyCommits,
       };

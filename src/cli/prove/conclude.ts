@@ -2,6 +2,7 @@ import type { Problem } from '../../core/problem.js';
 import type { HandlerProof } from '../../core/proof.js';
 import { findSideEffects, judge, notProved, observe, type Surroundings } from '../../prove/judge.js';
 import type { Pass, PassKind } from '../../prove/passes.js';
+import type { StubbedScope } from '../../prove/preload.js';
 import type { TraceRecord } from '../../prove/record.js';
 import { getProofRule, type ProofRuleId } from '../../prove/rules.js';
 import type { Subject } from './subjects.js';
@@ -9,6 +10,8 @@ import type { Subject } from './subjects.js';
 export interface HandlerResult {
   readonly label: string;
   readonly proof: HandlerProof;
+  /** What to do about a handler that is not proved. */
+  readonly remedy?: string | undefined;
   /** Further differences and side effects. */
   readonly remarks: readonly string[];
   readonly problems: readonly Problem[];
@@ -19,6 +22,7 @@ export interface Evidence extends Surroundings {
   readonly subjectOf: (record: TraceRecord) => Subject;
   /** Whether a record comes from a build that is older than its handler's source. */
   readonly isStale: (record: TraceRecord) => boolean;
+  readonly stubbedScopes: readonly StubbedScope[];
   /** A handler that the user has named has to be proved. */
   readonly isNamed: boolean;
 }
@@ -55,8 +59,17 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
   const failure = findFailure(passes);
   const surroundings = { ...evidence, protection: subject.protection };
   let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, surroundings);
+  const stub = evidence.stubbedScopes.find(({ name }) => name === subject.name.split('.').at(-1));
+  if (off.length + on.length === 0 && stub !== undefined)
+    judgement = notProved(
+      `a test stubs '${stub.name}' itself${evidence.cite(stub.site)}`,
+      'Add a test that lets it run.',
+    );
   if (off.length === 0 && subject.isExplicit)
-    judgement = notProved("the explicit form has no scope to switch off; undo it, and rewrite with '--form captured'");
+    judgement = notProved(
+      'the explicit form has no scope to switch off',
+      "Undo it, and rewrite with '--form captured'.",
+    );
   // A handler that the failing command never got to is not the cause.
   else if (
     failure !== undefined &&
@@ -64,17 +77,22 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
   )
     judgement = notProved(`the command ${failure.text}`);
   if (judgement.verdict === 'proved' && on.some(evidence.isStale))
-    judgement = notProved('the command ran a build that is older than the source; delete it and build again');
-  const { verdict, rule, summary, details } = judgement;
+    judgement = notProved('the command ran a build that is older than the source', 'Delete it and build again.');
+  const { verdict, rule, summary, details, remedy } = judgement;
   const { name, file, line, label } = subject;
   const effects = findSideEffects(on, surroundings);
   const main = rule === null ? [] : [toProblem(rule, [`${label}: ${summary}`, ...details].join('\n'), subject)];
   return {
     label,
     proof: { name, file, line, verdict, summary, observed: observe(on) },
+    remedy,
     remarks: [...effects, ...details],
     problems: [
-      ...main.map((problem): Problem => (isNamed ? { ...problem, severity: 'error' } : problem)),
+      ...main.map((problem): Problem => ({
+        ...problem,
+        fix: remedy ?? problem.fix,
+        severity: isNamed ? 'error' : problem.severity,
+      })),
       ...effects.map((effect) => toProblem('scope-side-effect', `${label}: ${effect}`, subject)),
     ],
   };

@@ -5,9 +5,12 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import { runtimeOutdated } from '../../plan/code-rules.js';
 import { withoutOwnStatements } from '../../prove/compare.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
+import { readStubbedScopes } from '../../prove/preload.js';
 import { proofRules } from '../../prove/rules.js';
+import { findWrappers } from '../../prove/wrappers.js';
 import { count } from '../../report/figures.js';
 import { readModifiedTime } from '../../workspace/folder.js';
+import { isRuntimeCode } from '../../workspace/layout.js';
 import { createScratchFolder, readLines, removeScratch } from '../../workspace/scratch.js';
 import { createLocator } from '../../workspace/source-maps.js';
 import { renderProblems } from '../check/render.js';
@@ -47,11 +50,17 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   const locate = createLocator(cwd);
   const subjectOf = createMatcher(workspace, all, locate);
   const folder = createScratchFolder();
+  const isOwnCode = (file: string): boolean =>
+    !project.facts.services.some((service) => isRuntimeCode(service.config, file));
   const passes = await runAnnounced(context, {
     command,
     reset,
     cwd,
     folder,
+    functions: {
+      handlers: all.map(({ name }) => name.replace(/^.*\./, '')),
+      wrappers: findWrappers(project.analysis, all, { root: cwd, isOwnCode }),
+    },
     select: (records) =>
       records
         .filter((record) => !isNamed || chosen.includes(subjectOf(record)))
@@ -62,6 +71,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
     passes,
     subjectOf,
     isNamed,
+    stubbedScopes: passes.slice(0, 1).flatMap((pass) => readStubbedScopes(pass.folder)),
     cite(site) {
       const { file, line } = locate(site);
       // In a bundle, the run time cannot tell its own frames from the application's.

@@ -9,18 +9,22 @@ const maxLabelWidth = 56;
 /** One line for each handler, then what concerns the whole run, and what to do. */
 export function renderProof(results: readonly HandlerResult[], general: readonly Problem[], style: TextStyle): string {
   const width = Math.min(maxLabelWidth, Math.max(...results.map(({ label }) => label.length)));
-  const lines = results.flatMap(({ label, proof: { verdict, summary, observed }, remarks }) => {
+  const lines = results.flatMap(({ label, proof: { verdict, summary, observed }, remarks, remedy }) => {
     const colour = verdict === 'proved' ? style.green : verdict === 'not-proved' ? style.yellow : style.red;
     const calls =
       observed.calls === 0 ? '' : `${String(observed.calls).padStart(3)} ${observed.calls === 1 ? 'call ' : 'calls'}`;
     const more = remarks.length > maxRemarks ? [`and ${remarks.length - maxRemarks} more; --format json has all`] : [];
     return [
       `${style.bold(printable(label).padEnd(width))}  ${calls.padEnd(9)}  ${colour(printable(summary))}`,
+      ...(remedy === undefined ? [] : [`    ${style.dim('fix')}  ${printable(remedy)}`]),
       ...[...remarks.slice(0, maxRemarks), ...more].map((remark) => `    ${printable(remark)}`),
     ];
   });
   const proved = results.filter(({ proof }) => proof.verdict === 'proved').length;
-  const errors = general.length > 0 ? general : results.flatMap(({ problems }) => problems).filter(isError);
+  const errors =
+    general.length > 0
+      ? general
+      : results.flatMap(({ problems, remedy }) => (remedy === undefined ? problems : [])).filter(isError);
   return [
     ...lines,
     '',

@@ -15,6 +15,7 @@ final class TraceRecord
 
     public ?string $error = null;
     public bool $hasEnded = false;
+    public bool $isConnected = false;
 
     private string $id;
     private int|float|null $beganAt = null;
@@ -58,6 +59,7 @@ final class TraceRecord
             'statements' => $this->statements,
             'messages' => array_column($this->messages, 'fields'),
             'outsideCalls' => null,
+            'isConnected' => $this->isConnected,
             'transactionMs' => $this->transactionMs,
             'earlyCommits' => [],
         ] + array_filter(['error' => $this->error]);

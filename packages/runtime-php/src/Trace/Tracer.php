@@ -83,6 +83,10 @@ final class Tracer
         } finally {
             array_pop($this->open);
             $this->readRows(array_filter($record->messages, static fn($each): bool => $each->fields['isStored']));
+            if (null === $record->error && $this->isInCallersTransaction()) {
+                $this->readUncommitted($record);
+            }
+            $record->isConnected = true === $this->entityManager?->getConnection()?->isConnected();
             $record->hasEnded = true;
             $this->folder->write($record->toArray());
             if (!$record->hasWritten() && $this->isInCallersTransaction()) {
@@ -251,6 +255,19 @@ final class Tracer
         [$this->uncommitted, $this->joined, $this->writes] = [[], [], []];
     }
 
+    /** A test may never commit its transaction, so the rows of a scope in it are read at once. */
+    private function readUncommitted(TraceRecord $record): void
+    {
+        $messages = array_filter(
+            $record->messages,
+            fn(TracedMessage $each): bool => \in_array($each, $this->uncommitted, true),
+        );
+        $this->readRows($messages);
+        foreach ($messages as $message) {
+            [$message->fields['isUncommitted'], $message->fields['isStored']] = [$message->fields['isStored'], false];
+        }
+    }
+
     /** On PostgreSQL, a read that fails without a savepoint would abort the application's transaction. */
     private function readRow(\Closure $check): string
     {
@@ -283,7 +300,7 @@ final class Tracer
                 $row = 'unreadable';
             }
             $isStored = $message->fields['isStored'] = !\in_array($row, [null, 'missing', 'unreadable'], true);
-            unset($message->fields['row']);
+            unset($message->fields['row'], $message->fields['isUncommitted']);
             if (($isStored || $mustExist) && $this->isDropped($message)) {
                 $message->fields['row'] = $row;
             }

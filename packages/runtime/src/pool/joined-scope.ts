@@ -274,6 +274,7 @@ export class JoinedScope implements Joined, Lender, PoolScope {
   /** Nobody is left to get the error of a send, which follows the other transaction's commit. */
   private async leaveWith(outer: OuterTransaction, deferred: readonly Deferred[]): Promise<void> {
     await storeAll(outer.handle, deferred);
+    await outer.traceRows(deferred);
     const logged = deferred.map((each): Deferred => (each.mode === 'awaited' ? { ...each, mode: 'caught' } : each));
     outer.follow({ afterCommit: () => sendAll(this.scope, logged, notesIn(outer.pool)) });
   }

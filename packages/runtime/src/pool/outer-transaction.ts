@@ -1,6 +1,9 @@
 import { clearTimeout, setTimeout } from 'timers';
+import { checkRows, dropsSend } from '../crash-pass.js';
 import type { Handle } from '../run.js';
+import { tracing } from '../scope-trace.js';
 import { outside } from '../scope.js';
+import type { Deferred } from '../scope.js';
 import { limits } from './pool.js';
 import type { Pool, Statement } from './pool.js';
 import { SavepointLog } from './savepoint-log.js';
@@ -32,6 +35,18 @@ export class OuterTransaction {
 
   follow(follower: Follower): void {
     this.log.entries.push(follower);
+  }
+
+  /** Notes in the trace that messages have their rows here. A crash pass reads those at once, since a test may never commit. */
+  async traceRows(messages: readonly Deferred[]): Promise<void> {
+    if (tracing.folder === '') return;
+    const mark = (isUncommitted: boolean): void => {
+      for (const row of messages.flatMap(({ rows }) => rows)) tracing.messages.get(row)?.update({ isUncommitted });
+    };
+    mark(true);
+    this.follow({ afterCommit: () => Promise.resolve(mark(false)) });
+    for (const { rows, frame } of messages)
+      await outside(() => checkRows(rows.filter(dropsSend), frame.options.events, (work) => work(this.handle)));
   }
 
   /** Runs a statement of the transaction. `isCommitted` reads the answer to a COMMIT. */

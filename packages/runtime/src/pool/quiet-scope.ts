@@ -232,8 +232,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       stored = null;
       this.sends.add([message], null);
     };
-    if (rows.length > 0)
-      void outside(() => this.outer.run(outer, (handle) => insertRows(handle, rows)).catch(onFailure));
+    const traced = this.outer.isCurrentOwn ? [] : [message];
+    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
+    if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
     const afterCommit = async (): Promise<void> => {
       if (stored !== null) this.sends.add([logged(message)], stored);
       await this.sends.made;
@@ -290,7 +291,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if ((this.hasWrittenApart || this.own !== null) && outer === null && !this.hasBegun) this.reportEarly('connection');
     this.hasWrittenApart = false;
     this.pool ??= pool;
-    const failure = await this.runAndCommit((handle) => insertRows(handle, rows), outer);
+    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer?.traceRows(messages));
+    const failure = await this.runAndCommit(outer === null ? (handle) => insertRows(handle, rows) : insert, outer);
     if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
     return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
   }

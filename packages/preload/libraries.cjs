@@ -1,0 +1,157 @@
+// Finds the stubs of Sinon, Jest and Vitest as they are made.
+'use strict';
+const Module = require('module');
+const vm = require('vm');
+const { attach, isMock } = require('./publish.cjs');
+const { observe } = require('./replay.cjs');
+
+/** @typedef {import('./replay.cjs').Runner} Runner */
+
+const { defineProperty } = Object;
+
+/** The source files that the present test has run. Loading any other could open a connection that its mock was to prevent. */
+const loaded = new Set();
+
+/** Replaces a method. `around` gets what calls the old one, then the arguments. */
+function patch(owner, name, around) {
+  const method = owner[name];
+  if (typeof method !== 'function') return;
+  owner[name] = function (...args) {
+    return around.call(this, () => Reflect.apply(method, this, args), ...args);
+  };
+}
+
+/** @type {(mock: Function, runner: Runner) => Function} Its methods such as `mockResolvedValue` return the mock itself. */
+function observeChained(mock, runner) {
+  const observed = observe(mock, { runner });
+  if (observed === mock) return mock;
+  for (const name of Object.keys(mock).filter((each) => /^mock[A-Z]/.test(each)))
+    patch(mock, name, (proceed) => {
+      const result = proceed();
+      return result === mock ? observed : result;
+    });
+  return observed;
+}
+
+/**
+ * Sinon is loaded in many ways, but always installs a stub with `defineProperty`. It then checks that the stub itself is in
+ * place, and only after that defines its `restore`.
+ */
+function watchSinon(names) {
+  const runner = { global: globalThis, loadActual: () => null };
+  const installing = new WeakMap();
+  Object.defineProperty = function (object, name, descriptor) {
+    const { value } = names.has(name) ? descriptor : {};
+    if (isMock(value) && value.isSinonProxy === true && typeof object[name] === 'function' && !isMock(object[name]))
+      installing.set(value, { owner: object, name, original: object[name] });
+    if (name === 'restore' && installing.has(object)) {
+      const { owner, ...stub } = installing.get(object);
+      installing.delete(object);
+      replace(owner, stub.name, observe(object, { runner, ...stub }));
+    }
+    return defineProperty(object, name, descriptor);
+  };
+}
+
+/** Jest's own modules are loaded outside the sandbox of a test file, in the main process and in each worker. */
+function watchJest(names) {
+  let runtime = null;
+  const seen = new WeakSet();
+  const loadActual = (file) => (loaded.has(file) ? runtime.requireActual(file, file) : null);
+  const runnerOf = ({ _environmentGlobal: global }) => {
+    attach(global);
+    return { global, loadActual };
+  };
+  const watchMocker = ({ prototype }) => {
+    patch(prototype, '_makeComponent', function (proceed, { type }) {
+      const runner = runnerOf(this);
+      return type === 'function' ? observeChained(proceed(), runner) : proceed();
+    });
+    patch(prototype, 'spyOn', function (proceed, object, name, access) {
+      const original = names.has(name) && access === undefined ? Object(object)[name] : undefined;
+      const mock = proceed();
+      if (original === undefined || isMock(original)) return mock;
+      return observe(mock, { runner: runnerOf(this), name, original, firstBehaviour: mock.getMockImplementation() });
+    });
+  };
+  const watchRuntime = ({ prototype }) =>
+    patch(prototype, 'requireModule', function (proceed) {
+      if (runtime !== this) {
+        loaded.clear();
+        attach(this._environment.global);
+      }
+      // eslint-disable-next-line @typescript-eslint/no-this-alias
+      runtime = this;
+      return proceed();
+    });
+  patch(Module, '_load', (proceed, request) => {
+    const exports = proceed();
+    const found = request === 'jest-mock' ? exports.ModuleMocker : request === 'jest-runtime' ? exports.default : null;
+    if (typeof found !== 'function' || seen.has(found)) return exports;
+    seen.add(found);
+    (request === 'jest-mock' ? watchMocker : watchRuntime)(found);
+    return exports;
+  });
+  // Jest up to 29 compiles a module as a script, and later versions as a function.
+  patch(vm, 'compileFunction', (proceed, _code, _parameters, options) => {
+    loaded.add(Object(options).filename);
+    return proceed();
+  });
+  vm.Script = new Proxy(vm.Script, {
+    construct(target, args, newTarget) {
+      loaded.add(Object(args[1]).filename);
+      return Reflect.construct(target, args, newTarget);
+    },
+  });
+}
+
+/** Vitest runs each module of the project through `vm`. By then it has put its API on the global object. */
+function watchVitest(names) {
+  const seen = new WeakSet();
+  const once = (object, work) => {
+    if (object === undefined || seen.has(object)) return;
+    seen.add(object);
+    work(object);
+  };
+  const findVi = () => Object(globalThis.__vitest_index__).vi;
+  const runner = { global: globalThis, loadActual: (file) => (loaded.has(file) ? findVi().importActual(file) : null) };
+  const watchVi = (vi) => {
+    patch(vi, 'fn', (proceed) => observeChained(proceed(), runner));
+    patch(vi, 'spyOn', (proceed, object, name, access) => {
+      const original = names.has(name) && access === undefined ? Object(object)[name] : undefined;
+      const mock = proceed();
+      if (original === undefined || isMock(original)) return mock;
+      replace(object, name, observe(mock, { runner, name, original, firstBehaviour: mock.getMockImplementation() }));
+      return mock;
+    });
+  };
+  const watchMocker = (mocker) =>
+    patch(mocker, 'mockObject', (proceed) => {
+      const mocked = proceed();
+      const values = [mocked, ...Object.values(Object(mocked))].map(Object);
+      for (const owner of values.flatMap((each) => [each, Object(each.prototype)]))
+        for (const name of [...names].filter((each) => isMock(owner[each])))
+          replace(owner, name, observe(owner[name], { runner }));
+      return mocked;
+    });
+  patch(vm, 'runInThisContext', (proceed, _code, options) => {
+    loaded.add(Object(options).filename);
+    once(findVi(), watchVi);
+    once(globalThis.__vitest_mocker__, watchMocker);
+    return proceed();
+  });
+}
+
+function replace(object, name, value) {
+  Reflect.defineProperty(object, name, { value, writable: true, configurable: true });
+}
+
+/** @type {(names: ReadonlySet<string>) => void} `names` are those of the project's handlers and wrappers. */
+function watchLibraries(names) {
+  watchJest(names);
+  watchSinon(names);
+  watchVitest(names);
+  Module.syncBuiltinESMExports();
+}
+
+module.exports = { watchLibraries };

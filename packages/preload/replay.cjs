@@ -1,0 +1,195 @@
+// Runs the real wrapper after a test's stub of it, so that its message is stored. `publish.cjs` drops the send.
+'use strict';
+const { appendFileSync } = require('fs');
+// Taken now, because a test may fake the timers later.
+const { clearTimeout: cancel, setTimeout: schedule } = require('timers');
+const { fileURLToPath } = require('url');
+const { findByCall, findByText, folder, isCompiledFrom, plan } = require('./plan.cjs');
+const { standIns, stubCalls } = require('./publish.cjs');
+
+/**
+ * @typedef {import('./plan.cjs').Wrapper} Wrapper
+ * @typedef {object} Runner
+ * @property {object} global
+ * @property {(file: string) => unknown} loadActual Returns a module past its mock, or null if the test has never run it.
+ * @typedef {object} Stub
+ * @property {Runner} runner
+ * @property {Error} madeAt
+ * @property {string} [name] With `original`: what it has replaced.
+ * @property {Function} [original]
+ * @property {Function} [firstBehaviour] What a spy of Jest or Vitest does until the test gives it something else.
+ */
+
+/** A wrapper may wait for a broker that the tests do not have. */
+const patienceMs = 1_500;
+const stalled = new Set();
+const stalledReason = Symbol('stalled');
+
+/** @type {WeakMap<Function, Stub>} */
+const stubs = new WeakMap();
+
+/** The text of a stack is only made when it is read, so this is cheap enough for every mock. */
+function captureStack() {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = 30;
+  const error = new Error();
+  Error.stackTraceLimit = limit;
+  return error;
+}
+
+/** @type {(error: Error) => string} The first frame in the project. */
+function siteOf({ stack }) {
+  const sites = String(stack)
+    .split('\n')
+    .map((line) => (/^\s*at (?:.*? \(|async )?(.+:\d+:\d+)\)?$/.exec(line) || [])[1]);
+  const site = sites.find((each) => each && !each.includes(__dirname) && !/^node:|^internal|node_modules/.test(each));
+  return site === undefined ? '' : site.startsWith('file:') ? fileURLToPath(site) : site;
+}
+
+/** @type {(mock: Function, stub: Omit<Stub, 'madeAt'>) => Function} Returns the mock as the code is to call it. */
+function observe(mock, stub) {
+  const known = stubs.get(mock);
+  if (known !== undefined) {
+    if (known.original === undefined) Object.assign(known, stub);
+    return mock;
+  }
+  const observed = new Proxy(mock, { apply: (_, self, args) => onCall(observed, self, args, mock) });
+  stubs.set(observed, { ...stub, madeAt: captureStack() });
+  return observed;
+}
+
+function onCall(observed, self, args, mock) {
+  const stub = stubs.get(observed);
+  const callMock = () => Reflect.apply(mock, self, args);
+  const tracing = stub.runner.global[Symbol.for('outboxify.trace.v1')];
+  const trace = tracing && tracing.current.getStore();
+  noteStubbedScope(stub);
+  // An older run time would not drop the send.
+  if (!trace || !trace.isRecording || trace.steps.stubs === undefined) return callMock();
+  const wrapper = findWrapper(observed, self);
+  if (wrapper === undefined) return callMock();
+  const outer = stubCalls.getStore();
+  // The test expects no call from the replay of another wrapper.
+  if (outer !== undefined && outer.isReplay) return callReal({ stub, wrapper, self, args });
+  const state = { isReplay: false, hasPublished: false };
+  const isSpy = isPlainSpy(mock, stub);
+  const result = stubCalls.run(state, callMock);
+  const follow = (value) => {
+    if (outer !== undefined && state.hasPublished) outer.hasPublished = true;
+    // A spy has passed the call on.
+    const replaying = state.hasPublished || isSpy ? null : replay({ stub, wrapper, self, args }, trace);
+    if (outer !== undefined && replaying !== null) outer.hasPublished = true;
+    return replaying === null ? value : stub.runner.global.Promise.resolve(replaying).then(() => value);
+  };
+  // A stub that fails stands for a send that fails.
+  return isThenable(result) ? result.then(follow) : follow(result);
+}
+
+/** @type {(mock: Function, stub: Stub) => boolean} True for a spy that has no behaviour of its own. */
+function isPlainSpy(mock, { original, firstBehaviour }) {
+  if (original === undefined) return false;
+  if (mock.isSinonProxy === true) return !('callsFake' in mock);
+  const behaviour = mock.getMockImplementation();
+  return behaviour === firstBehaviour || behaviour === original;
+}
+
+function isThenable(value) {
+  return typeof Object(value).then === 'function';
+}
+
+function findWrapper(observed, self) {
+  const { name, original } = stubs.get(observed);
+  if (original !== undefined) return findByText(name, original);
+  const hasReceiver = Object(self) === self;
+  return findByCall(siteOf(captureStack()), (each) => self[each] === observed, hasReceiver);
+}
+
+/** A stub of a handler keeps its scope from running, so no record can tell of it. */
+function noteStubbedScope(stub) {
+  if (stub.isNoted === true || stub.original === undefined) return;
+  stub.isNoted = true;
+  if (/\bwithOutbox\b/.test(Function.prototype.toString.call(stub.original)))
+    appendFileSync(`${folder}/${process.pid}.stubs`, `${stub.name} ${siteOf(stub.madeAt)}\n`);
+}
+
+class Unreachable extends Error {}
+
+/** Returns a promise if the caller has to wait, or else null. It never fails: the trace gets the reason. */
+function replay(call, trace) {
+  const { stub, wrapper } = call;
+  const note = (obstacle) => void trace.add('stubs', { name: wrapper.name, site: siteOf(stub.madeAt), ...obstacle });
+  const noteError = (error) =>
+    note(
+      error === stalledReason
+        ? { obstacle: 'stalls' }
+        : error instanceof Unreachable
+          ? { obstacle: 'unreachable' }
+          : { obstacle: 'throws', error: String(Object(Object(error).constructor).name) },
+    );
+  if (!wrapper.publishes) note({ obstacle: 'writes' });
+  else if (wrapper.effect !== null) note({ obstacle: 'effect', effect: wrapper.effect });
+  else if (!plan.runsWrappers) note({ obstacle: 'breaks-tests' });
+  else if (stalled.has(wrapper)) noteError(stalledReason);
+  else
+    try {
+      const result = stubCalls.run({ isReplay: true, hasPublished: false }, () => callReal(call));
+      if (isThenable(result)) return inTime(result, wrapper).then(() => note({}), noteError);
+      note({});
+    } catch (error) {
+      noteError(error);
+    }
+  return null;
+}
+
+function inTime(promise, wrapper) {
+  return new Promise((resolve, reject) => {
+    const timer = schedule(() => {
+      stalled.add(wrapper);
+      reject(stalledReason);
+    }, patienceMs);
+    Promise.resolve(promise)
+      .then(resolve, reject)
+      .then(() => cancel(timer));
+  });
+}
+
+function callReal({ stub, wrapper, self, args }) {
+  if (!wrapper.publishes || wrapper.effect !== null) throw new Unreachable();
+  const hasFields = Object.keys(wrapper.fields).every((name) => Object(self)[name] !== undefined);
+  if (stub.original !== undefined)
+    return Reflect.apply(stub.original, hasFields ? self : standInFor(Object.getPrototypeOf(self), wrapper), args);
+  const callIn = (exports) => {
+    const owner = findOwner(exports, wrapper);
+    if (owner === undefined) throw new Unreachable();
+    const isReal = hasFields && Object.prototype.isPrototypeOf.call(owner, self);
+    return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper), args);
+  };
+  const loaded = stub.runner.loadActual(wrapper.file);
+  return isThenable(loaded) ? loaded.then(callIn) : callIn(loaded);
+}
+
+/** Returns the module, exported object, class or prototype that has a wrapper. */
+function findOwner(exports, wrapper) {
+  if (exports === null) return undefined;
+  const { name, className } = wrapper;
+  const values = [exports, exports.default, exports[className], ...Object.values(exports)].map(Object);
+  const owners = [...values.flatMap((each) => [each, Object(each.prototype)]), { [name]: exports.default || exports }];
+  return owners.find((owner) => isCompiledFrom(wrapper, owner[name]));
+}
+
+/** Makes the `this` of a wrapper whose class the test never constructs. */
+function standInFor(owner, { fields }) {
+  const self = Object.create(owner);
+  for (const [name, role] of Object.entries(fields)) {
+    if (owner[name] !== undefined) continue;
+    if (role === 'other') throw new Unreachable();
+    const ready = () => Promise.resolve();
+    const value =
+      role === 'logger' ? new Proxy({}, { get: () => () => {} }) : { waitUntilReady: ready, isReady: ready };
+    standIns.add(value);
+    Object.defineProperty(self, name, { value });
+  }
+  return self;
+}
+
+module.exports = { observe };

@@ -1,0 +1,145 @@
+// Decides whether a function does anything but build a message and pass it to `capture`.
+import type { Analysis } from '../analysis/analysis.js';
+import type { FunctionRef } from '../core/finding.js';
+import type { Place } from '../core/place.js';
+import { ts } from '../core/typescript.js';
+import { findFunction, isAssignment, isInside, lineOf, unwrap, walk, type FunctionNode } from '../editing/ast.js';
+import { findVariable } from '../editing/scope.js';
+
+/** Code that is not known to be free of effects. */
+export interface OtherEffect extends Place {
+  readonly text: string;
+}
+
+/** What a function does, together with those that it calls. */
+export interface Conduct {
+  readonly effect: OtherEffect | null;
+  /** The fields of `this` that it reads: a broker's client or a logger, for which an empty object can stand in, or any other. */
+  readonly fields: Map<string, 'client' | 'logger' | 'other'>;
+}
+
+type Invocation = ts.CallExpression | ts.NewExpression;
+
+const pureGlobal =
+  /^(?:String|Number|Boolean|BigInt|Date|Map|Set|URL|URLSearchParams|\w*Error|parse(?:Int|Float)|isNaN|(?:en|de)codeURI(?:Component)?|structuredClone|(?:JSON|Math|Date|Number|Array|Buffer|Promise)\.\w+|Object\.(?:keys|values|entries|fromEntries))$/;
+const pureMethod =
+  /^(?:to(?:String|ISOString|JSON|Fixed|(?:Lower|Upper)Case)|getTime|trim\w*|pad(?:Start|End)|(?:starts|ends)With|substring|slice|split|join|concat|includes|indexOf|map|flatMap|flat|filter|forEach|reduce|some|every|then|catch|finally)$/;
+const purePackage = /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs)$/;
+const logCall = /(?:^|\.)(?:console|_?log(?:ger)?)\??\.(?:log|trace|debug|verbose|info|warn|error)$/i;
+/** These only wait for a connection that the client opens by itself. */
+const readiness = /^(?:waitUntilReady|isReady)$/;
+
+export function calledName({ expression }: Invocation): string {
+  const callee = unwrap(expression);
+  return ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';
+}
+
+export function isCapture(node: ts.Node): node is ts.CallExpression {
+  return ts.isCallExpression(node) && /^capture(?:Call)?$/.test(calledName(node)) && node.arguments.length >= 2;
+}
+
+export function nodeOf(analysis: Analysis, { file, span }: FunctionRef): FunctionNode | null {
+  const source = analysis.sourceFile(file);
+  return source === null ? null : findFunction(source, span);
+}
+
+/** Whatever is not on a list here counts as an effect, a query that only reads too. */
+export function readConduct(analysis: Analysis, start: FunctionRef): Conduct {
+  const fields: Conduct['fields'] = new Map();
+  const functions = [start];
+  // The loop also visits the functions that it adds.
+  for (const each of functions) {
+    const { effect, callees } = readFunction(analysis, each, each.className === start.className ? fields : new Map());
+    if (effect !== null) return { effect, fields };
+    for (const callee of callees)
+      if (!functions.some(({ file, span }) => file === callee.file && span.start === callee.span.start))
+        functions.push(callee);
+  }
+  return { effect: null, fields };
+}
+
+function readFunction(
+  analysis: Analysis,
+  ref: FunctionRef,
+  fields: Conduct['fields'],
+): { readonly effect: OtherEffect | null; readonly callees: readonly FunctionRef[] } {
+  const fn = nodeOf(analysis, ref);
+  if (fn === null) return { effect: { file: ref.file, line: ref.line, text: ref.name }, callees: [] };
+  const calls = analysis.callsIn(ref.span);
+  const callees: FunctionRef[] = [];
+  const effects: ts.Node[] = [];
+  const isHarmless = (node: Invocation): boolean => {
+    const { callee } = calls.find(({ span }) => span.end === node.end && span.start === node.getStart()) ?? {};
+    const receiver = receiverOf(node);
+    const text = node.expression.getText();
+    if (isCapture(node) || (receiver !== null && isCapture(receiver)) || logCall.test(text)) return true;
+    if (callee?.kind === 'project') return callees.push(...callee.functions) > 0;
+    if (node.arguments?.some((each) => isPassedFunction(node, each)) === true) return false;
+    if (pureGlobal.test(text) || readiness.test(calledName(node))) return true;
+    if (callee?.kind === 'external' && callee.module !== '') return purePackage.test(callee.module);
+    return receiver !== null && (pureMethod.test(calledName(node)) || isOwnValue(receiver, fn));
+  };
+  walk(fn, (node) => {
+    if (ts.isDecorator(node) || isSendBlock(node)) return false;
+    if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
+      noteField(node, fields);
+    const isInvocation = ts.isCallExpression(node) || ts.isNewExpression(node);
+    if (isInvocation ? !isHarmless(node) : ts.isTaggedTemplateExpression(node) || changesOthers(node, fn))
+      effects.push(node);
+    return true;
+  });
+  const [first] = effects;
+  return {
+    effect: first === undefined ? null : { file: ref.file, line: lineOf(first), text: describe(first) },
+    callees,
+  };
+}
+
+function receiverOf({ expression }: Invocation): ts.Expression | null {
+  return ts.isPropertyAccessExpression(expression) ? unwrap(expression.expression) : null;
+}
+
+/** In `items.map(save)`, the call of `save` is not written out, so nothing tells what it does. */
+function isPassedFunction(call: Invocation, argument: ts.Expression): boolean {
+  const takesFunction = /^(?:map|flatMap|filter|forEach|reduce|some|every|then|catch|finally)$/.test(calledName(call));
+  const isNamed = ts.isIdentifier(argument) || ts.isPropertyAccessExpression(argument);
+  return takesFunction && isNamed && !pureGlobal.test(argument.getText());
+}
+
+/** The callback of `captureCall` is the send, which is dropped. */
+function isSendBlock(node: ts.Node): boolean {
+  return isCapture(node.parent) && node.parent.arguments[2] === node;
+}
+
+function changesOthers(node: ts.Node, fn: FunctionNode): boolean {
+  if (!isAssignment(node)) return false;
+  const target = node.forEachChild((child) => child);
+  if (target === undefined) return true;
+  if (ts.isIdentifier(target)) return !isInside(findVariable(target, target.text) ?? node.getSourceFile(), fn);
+  const isMember = ts.isPropertyAccessExpression(target) || ts.isElementAccessExpression(target);
+  return !isMember || !isOwnValue(target.expression, fn);
+}
+
+/** True for a variable of the function that starts as an object or array literal. */
+function isOwnValue(node: ts.Expression, fn: FunctionNode): boolean {
+  const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (variable === null || !ts.isVariableDeclaration(variable) || !isInside(variable, fn)) return false;
+  const value = variable.initializer && unwrap(variable.initializer);
+  return value !== undefined && (ts.isObjectLiteralExpression(value) || ts.isArrayLiteralExpression(value));
+}
+
+function noteField(node: ts.PropertyAccessExpression, fields: Conduct['fields']): void {
+  const { parent, name } = node;
+  const isClient =
+    (isCapture(parent) && parent.arguments[1] === node) ||
+    (ts.isPropertyAssignment(parent) && parent.name.getText() === 'client' && isCapture(parent.parent.parent)) ||
+    (ts.isPropertyAccessExpression(parent) && readiness.test(parent.name.text));
+  const role = isClient ? 'client' : logCall.test(parent.getText()) ? 'logger' : 'other';
+  if (fields.get(name.text) !== 'other') fields.set(name.text, role);
+}
+
+function describe(node: ts.Node): string {
+  const text = ts.isCallExpression(node) ? `${node.expression.getText()}(…)` : node.getText();
+  const line = text.replace(/\s+/g, ' ');
+  return line.length <= 60 ? line : `${line.slice(0, 59)}…`;
+}
