@@ -77,11 +77,12 @@ export function databaseByDrivers(
   const installed = Object.keys(drivers).filter((driver) => dependencies.has(driver));
   const databases = [...new Set(installed.flatMap((driver) => drivers[driver] ?? []))];
   if (databases.length === 1) return { value: databases[0] ?? null };
+  // A union of names, as in the generated run time, is a type and no setting.
   const named = new Set(
     filesIn(workspace, root)
       .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
       .flatMap((file) => [
-        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`]/gi),
+        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`](?!\s*\|[^|])/gi),
       ])
       .flatMap(([, name = '']) => drivers[name] ?? databaseTypes[name] ?? []),
   );

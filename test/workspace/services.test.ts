@@ -109,6 +109,15 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    name: 'TypeORM on MongoDB, beside a type that lists other databases',
+    files: {
+      'package.json': json({ dependencies: { typeorm: '0.3', mongodb: '6', amqplib: '1' } }),
+      'src/db.ts': "export const source = new DataSource({ type: 'mongodb' });",
+      'src/outbox/runtime/pool.ts': "export interface Pool { dialect: 'postgresql' | 'mysql' | 'mongodb' }",
+    },
+    services: [{ orm: 'typeorm', database: 'mongodb' }],
+  },
+  {
     name: 'one on MongoDB, through Mongoose or its driver',
     files: {
       'apps/a/package.json': json({ dependencies: { '@nestjs/mongoose': '11', mongoose: '8', amqplib: '1' } }),
