@@ -130,6 +130,19 @@ describe("a call of a broker's client", () => {
     { name: 'in one that swallows errors', members, body: THROUGH, files: sender('try { $exchange->publish($text); } catch (\\Exception) {}'), outcome: 'no-codemod' },
   ])('$name: $outcome', (rule) => check(rule, 'Subject.run', 'dual-publish'));
 
+  it.each([
+    ["['id' => 1, 'reset_token' => $rows]", ["secret ('reset_token')"]],
+    ["['id' => 1]", null],
+  ])('names the secrets in %s', async (body, expected) => {
+    const shop = subject(`$body = ${body}; ${FLUSH} $this->producer->publish(json_encode($body), 'paid');`, {
+      members,
+    });
+    const answers = { 'duplicates:src/Service/Subject.php:Subject.run': 'yes' };
+    const { reasons, followUps } = await shop.rewrite('Subject.run', 'dual-publish', { answers });
+    expect(reasons).toEqual([]);
+    expect(followUps.join().match(/secret \(.*?\)|cannot be seen/g)).toEqual(expected);
+  });
+
   it('stays captured in a shared publisher until its last handler is undone', async () => {
     const files = {
       'src/Service/Sender.php': php(

@@ -9,7 +9,10 @@ export function printFiles({ out, workspace, config }: CommandContext, { outcome
   if (files.length === 0) return;
   const folders = [...resolveServices(workspace, config).map(({ outbox }) => outbox), '.outboxify'];
   const homeOf = (file: string): string | undefined => folders.find((folder) => isInFolder(file, folder));
-  const generated = files.filter((file) => file.change === 'created' || homeOf(file.path) !== undefined);
+  // A new file in the root, such as outboxify.json, is the team's.
+  const generated = files.filter(
+    (file) => (file.change === 'created' && file.path.includes('/')) || homeOf(file.path) !== undefined,
+  );
   const own = files.filter((file) => !generated.includes(file));
   const homes = new Set(generated.map((file) => homeOf(file.path) ?? path.posix.dirname(file.path)));
   const summary = `${generated.length} generated ${generated.length === 1 ? 'file' : 'files'} in ${[...homes].join(', ')}`;
