@@ -76,7 +76,9 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     await withKnex(path.join(root, 'migrations'), at, async (knex) => {
       await knex.migrate.latest();
       expect(await kept()).toEqual(rows);
-      expect(readFileSync(path.join(root, outcome.files[0]?.path ?? ''), 'utf8')).toContain(says);
+      expect(readFileSync(path.join(root, outcome.files[0]?.path ?? ''), 'utf8').replace(/\n *\/\/ /g, ' ')).toContain(
+        says,
+      );
       expect((await checkUrl(db, tables, [role])).problems).toEqual([]);
       await knex.migrate.rollback(undefined, true);
       await knex.migrate.latest();
