@@ -99,9 +99,20 @@ function isThenable(value) {
 
 function findWrapper(observed, self) {
   const { name, original } = stubs.get(observed);
-  if (original !== undefined) return findByText(name, original);
+  const known = original === undefined ? undefined : findByText(name, original);
+  if (known !== undefined) return known;
   const hasReceiver = Object(self) === self;
-  return findByCall(siteOf(captureStack()), (each) => self[each] === observed, hasReceiver);
+  // A library for deep mocks puts a proxy of its own around the mock, which still has the same record of calls.
+  const isMethod = (each) => Object(self[each]).mock === observed.mock;
+  const called = findByCall(siteOf(captureStack()), isMethod, hasReceiver);
+  if (called === undefined || original === undefined || isBound(original)) return called;
+  // The stub has replaced something else than the source shows, which must not be run.
+  return called.publishes && called.effect === null ? undefined : called;
+}
+
+/** @type {(value: Function) => boolean} Such a function has no text, and needs no `this`. */
+function isBound({ name }) {
+  return name.startsWith('bound ');
 }
 
 /** A stub of a handler keeps its scope from running, so no record can tell of it. */
@@ -112,6 +123,7 @@ function noteStubbedScope(stub) {
     appendFileSync(`${folder}/${process.pid}.stubs`, `${stub.name} ${siteOf(stub.madeAt)}\n`);
 }
 
+/** Its message is the field of `this` that is missing, if that is the cause. */
 class Unreachable extends Error {}
 
 /** Returns a promise if the caller has to wait, or else null. It never fails: the trace gets the reason. */
@@ -123,7 +135,7 @@ function replay(call, trace) {
       error === stalledReason
         ? { obstacle: 'stalls' }
         : error instanceof Unreachable
-          ? { obstacle: 'unreachable' }
+          ? { obstacle: 'unreachable', field: error.message || undefined }
           : { obstacle: 'throws', error: String(Object(Object(error).constructor).name) },
     );
   if (!wrapper.publishes) note({ obstacle: 'writes' });
@@ -155,6 +167,7 @@ function inTime(promise, wrapper) {
 
 function callReal({ stub, wrapper, self, args }) {
   if (!wrapper.publishes || wrapper.effect !== null) throw new Unreachable();
+  if (stub.original !== undefined && isBound(stub.original)) return stub.original(...args);
   const hasFields = Object.keys(wrapper.fields).every((name) => Object(self)[name] !== undefined);
   if (stub.original !== undefined)
     return Reflect.apply(stub.original, hasFields ? self : standInFor(Object.getPrototypeOf(self), wrapper), args);
@@ -178,11 +191,11 @@ function findOwner(exports, wrapper) {
 }
 
 /** Makes the `this` of a wrapper whose class the test never constructs. */
-function standInFor(owner, { fields }) {
-  const self = Object.create(owner);
+function standInFor(owner, { fields, constants }) {
+  const self = Object.assign(Object.create(owner), constants);
   for (const [name, role] of Object.entries(fields)) {
-    if (owner[name] !== undefined) continue;
-    if (role === 'other') throw new Unreachable();
+    if (self[name] !== undefined) continue;
+    if (role === 'other') throw new Unreachable(name);
     const ready = () => Promise.resolve();
     const value =
       role === 'logger' ? new Proxy({}, { get: () => () => {} }) : { waitUntilReady: ready, isReady: ready };

@@ -82,7 +82,7 @@ function explainNoMessage(on: readonly TraceRecord[]): Cause {
   };
 }
 
-function explainStub({ name, site, obstacle, effect, error }: TracedStub, cite: Cite): Cause {
+function explainStub({ name, site, obstacle, effect, error, field }: TracedStub, cite: Cite): Cause {
   const stub = `a test stubs '${name}'${cite(site)}`;
   if (effect !== undefined)
     return {
@@ -91,7 +91,7 @@ function explainStub({ name, site, obstacle, effect, error }: TracedStub, cite: 
     };
   if (obstacle === 'unreachable')
     return {
-      reason: `${stub}, and the real one needs a module or dependency that the test never loads`,
+      reason: `${stub}, and the real one ${field === undefined ? 'is not loaded in that test' : `needs 'this.${field}'`}`,
       remedy: stubClient,
     };
   if (obstacle === 'stalls')

@@ -1,9 +1,18 @@
 // Decides whether a function does anything but build a message and pass it to `capture`.
 import type { Analysis } from '../analysis/analysis.js';
-import type { FunctionRef } from '../core/finding.js';
+import type { FunctionRef, ResolvedCall } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
-import { findFunction, isAssignment, isInside, lineOf, unwrap, walk, type FunctionNode } from '../editing/ast.js';
+import {
+  findFunction,
+  findIn,
+  isAssignment,
+  isInside,
+  lineOf,
+  unwrap,
+  walk,
+  type FunctionNode,
+} from '../editing/ast.js';
 import { findVariable } from '../editing/scope.js';
 
 /** Code that is not known to be free of effects. */
@@ -21,11 +30,12 @@ export interface Conduct {
 type Invocation = ts.CallExpression | ts.NewExpression;
 
 const pureGlobal =
-  /^(?:String|Number|Boolean|BigInt|Date|Map|Set|URL|URLSearchParams|\w*Error|parse(?:Int|Float)|isNaN|(?:en|de)codeURI(?:Component)?|structuredClone|(?:JSON|Math|Date|Number|Array|Buffer|Promise)\.\w+|Object\.(?:keys|values|entries|fromEntries))$/;
+  /^(?:String|Number|Boolean|BigInt|Date|Map|Set|URL|URLSearchParams|parse(?:Int|Float)|isNaN|(?:en|de)codeURI(?:Component)?|structuredClone|(?:JSON|Math|Date|Number|Array|Buffer|Promise)\.\w+|Object\.(?:keys|values|entries|fromEntries))$/;
 const pureMethod =
   /^(?:to(?:String|ISOString|JSON|Fixed|(?:Lower|Upper)Case)|getTime|trim\w*|pad(?:Start|End)|(?:starts|ends)With|substring|slice|split|join|concat|includes|indexOf|map|flatMap|flat|filter|forEach|reduce|some|every|then|catch|finally)$/;
-const purePackage = /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs)$/;
+const purePackage = /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs|@nestjs\/config)$/;
 const logCall = /(?:^|\.)(?:console|_?log(?:ger)?)\??\.(?:log|trace|debug|verbose|info|warn|error)$/i;
+const runtimeHelper = /^(?:sendAs|waitFor|callBus)$/;
 /** These only wait for a connection that the client opens by itself. */
 const readiness = /^(?:waitUntilReady|isReady)$/;
 
@@ -34,8 +44,10 @@ export function calledName({ expression }: Invocation): string {
   return ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';
 }
 
+/** The bus tells the run time's function from a namesake, such as that of a payment. */
 export function isCapture(node: ts.Node): node is ts.CallExpression {
-  return ts.isCallExpression(node) && /^capture(?:Call)?$/.test(calledName(node)) && node.arguments.length >= 2;
+  if (!ts.isCallExpression(node) || !/^capture(?:Call)?$/.test(node.expression.getText())) return false;
+  return /^\w+Bus\b/.test(node.arguments[0]?.getText() ?? '');
 }
 
 export function nodeOf(analysis: Analysis, { file, span }: FunctionRef): FunctionNode | null {
@@ -69,30 +81,67 @@ function readFunction(
   const callees: FunctionRef[] = [];
   const effects: ts.Node[] = [];
   const isHarmless = (node: Invocation): boolean => {
-    const { callee } = calls.find(({ span }) => span.end === node.end && span.start === node.getStart()) ?? {};
+    const call = calls.find(({ span }) => span.end === node.end && span.start === node.getStart());
     const receiver = receiverOf(node);
     const text = node.expression.getText();
-    if (isCapture(node) || (receiver !== null && isCapture(receiver)) || logCall.test(text)) return true;
-    if (callee?.kind === 'project') return callees.push(...callee.functions) > 0;
-    if (node.arguments?.some((each) => isPassedFunction(node, each)) === true) return false;
-    if (pureGlobal.test(text) || readiness.test(calledName(node))) return true;
-    if (callee?.kind === 'external' && callee.module !== '') return purePackage.test(callee.module);
-    return receiver !== null && (pureMethod.test(calledName(node)) || isOwnValue(receiver, fn));
+    if (isCapture(node) || (receiver !== null && isCapture(receiver)) || runtimeHelper.test(text)) return true;
+    if (logCall.test(text) && !Object.values(call?.effects ?? {}).includes(true)) return true;
+    if (ts.isNewExpression(node) && call?.callee.kind !== 'external' && makesValue(analysis, text)) return true;
+    if (call?.callee.kind !== 'project') return isPure(node, call?.callee, fn);
+    callees.push(...call.callee.functions);
+    return call.callee.functions.length > 0;
   };
-  walk(fn, (node) => {
+  const visit = (node: ts.Node): boolean => {
+    // A method's decorator may do anything around it.
+    if (ts.isDecorator(node) && node.parent === fn) effects.push(node);
     if (ts.isDecorator(node) || isSendBlock(node)) return false;
-    if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
-      noteField(node, fields);
+    if (ts.isPropertyAccessExpression(node) && isThis(node.expression)) noteField(node, fields);
     const isInvocation = ts.isCallExpression(node) || ts.isNewExpression(node);
     if (isInvocation ? !isHarmless(node) : ts.isTaggedTemplateExpression(node) || changesOthers(node, fn))
       effects.push(node);
     return true;
-  });
+  };
+  walk(fn, visit);
   const [first] = effects;
   return {
     effect: first === undefined ? null : { file: ref.file, line: lineOf(first), text: describe(first) },
     callees,
   };
+}
+
+/** True if the project has classes of this name, such as an event, and constructing one only fills its fields. */
+function makesValue(analysis: Analysis, name: string): boolean {
+  const classes = [...analysis.facts.values()]
+    .filter((facts) => facts.classes.some((each) => each.name === name))
+    .flatMap(({ file }) => analysis.sourceFile(file)?.statements.filter(ts.isClassDeclaration) ?? [])
+    .filter((each) => each.name?.text === name);
+  const hasEffect = (node: ts.Node): boolean => {
+    if (ts.isCallExpression(node) || ts.isNewExpression(node))
+      return !ts.isDecorator(node.parent) && !pureGlobal.test(node.expression.getText());
+    return isAssignment(node) && !/^this\.[\w#$]+ *=/.test(node.getText());
+  };
+  const isPlain = ({ heritageClauses, members }: ts.ClassDeclaration): boolean =>
+    heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword) !== true &&
+    members.every((member) => ts.isMethodDeclaration(member) || findIn(member, hasEffect) === undefined);
+  return classes.length > 0 && classes.every(isPlain);
+}
+
+/** For a call of the language or of a package. */
+function isPure(node: Invocation, callee: ResolvedCall['callee'] | undefined, fn: FunctionNode): boolean {
+  const [name, receiver] = [calledName(node), receiverOf(node)];
+  if (node.arguments?.some((each) => isPassedFunction(node, each)) === true) return false;
+  if (pureGlobal.test(node.expression.getText()) || readiness.test(name)) return true;
+  if (ts.isNewExpression(node) && /(?:Error|Exception)$/.test(name)) return true;
+  if (callee?.kind === 'external' && callee.module !== '') return purePackage.test(callee.module);
+  if (receiver === null) return false;
+  if (/^(?:push|unshift|sort)$/.test(name)) return isOwnValue(receiver, fn);
+  // A field may be a service, whose `join` is not that of an array.
+  const isField = ts.isPropertyAccessExpression(receiver) && isThis(receiver.expression);
+  return pureMethod.test(name) && (!isField || (callee?.kind === 'unknown' && callee.isOfLanguage === true));
+}
+
+function isThis(node: ts.Node): boolean {
+  return node.kind === ts.SyntaxKind.ThisKeyword;
 }
 
 function receiverOf({ expression }: Invocation): ts.Expression | null {

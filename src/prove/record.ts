@@ -57,6 +57,8 @@ export interface TracedStub {
   readonly site: string;
   /** Why the real function has not run after it. */
   readonly obstacle?: 'writes' | 'effect' | 'unreachable' | 'stalls' | 'throws' | 'breaks-tests';
+  /** What an unreachable one needs of `this`. */
+  readonly field?: string;
   readonly effect?: Place & { readonly text: string };
   readonly error?: string;
 }

@@ -5,7 +5,7 @@ import type { FunctionRef, ResolvedCall } from '../core/finding.js';
 import { groupBy } from '../core/group.js';
 import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
-import { callsIn, findCall } from '../editing/ast.js';
+import { callsIn, enclosingClass, findCall, unwrap } from '../editing/ast.js';
 import { calledName, isCapture, nodeOf, readConduct, type OtherEffect } from './effects.js';
 import type { Target } from './match.js';
 
@@ -23,6 +23,8 @@ export interface Wrapper {
   /** Null if nothing in it keeps it from running after its stub. */
   readonly effect: OtherEffect | null;
   readonly fields: Readonly<Record<string, 'client' | 'logger' | 'other'>>;
+  /** The read-only fields of its class that are a literal. */
+  readonly constants: Readonly<Record<string, string | number>>;
   readonly calls: readonly WrapperCall[];
 }
 
@@ -74,10 +76,22 @@ export function findWrappers(
       publishes: group.some(publishes),
       effect,
       fields: Object.fromEntries(fields),
+      constants: Object.fromEntries(enclosingClass(fn)?.members.flatMap(readConstant) ?? []),
       calls: group.flatMap((edge) => locateCall(analysis, edge, root)),
     };
     return wrapper.name === '' || marks.length === 0 ? [] : [wrapper];
   });
+}
+
+function readConstant(member: ts.ClassElement): readonly [string, string | number][] {
+  if (!ts.isPropertyDeclaration(member) || member.initializer === undefined) return [];
+  if ((ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Readonly) === 0) return [];
+  const [name, value] = [member.name.getText(), unwrap(member.initializer)];
+  return ts.isStringLiteralLike(value)
+    ? [[name, value.text]]
+    : ts.isNumericLiteral(value)
+      ? [[name, Number(value.text)]]
+      : [];
 }
 
 function callOf(analysis: Analysis, { call: { span } }: Edge): ts.CallExpression | null {

@@ -42,11 +42,12 @@ export async function enqueue(id: string) {
   'src/notifier.ts': `import { appendFileSync } from 'fs';
 import type { Queue } from 'bullmq';
 export class Notifier {
+  private readonly attempts = 3;
   constructor(private readonly queue: Queue) {}
   async announce(id: string) {
     console.debug('announcing', id);
     await this.queue.waitUntilReady();
-    await this.queue.add('received', { id: id.toUpperCase() });
+    await this.queue.add('received', { id: id.toUpperCase() }, { attempts: this.attempts });
   }
   async report(id: string) {
     await this.queue.add('scrapped', { id });
@@ -159,11 +160,13 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
       sinon.stub(console, 'debug');
       await depot.receive(id());
       assert.equal(console.debug.callCount, 0);
+      depot.save = depot.save.bind(depot);
       sinon.stub(depot, 'save');
       await depot.restock(id());`;
-    expect(await prove('sinon.js', withSinon(steps))).toMatchObject({
+    // A bound function is known only by the place of its call.
+    expect(await prove('sinon.js', withSinon(steps), ['--enable-source-maps', 'sinon.js'])).toMatchObject({
       receive: expect.stringMatching(/^not proved: .*makes the tests fail/),
-      restock: "not proved: a test stubs 'save' (sinon.js:7), which makes its write",
+      restock: "not proved: a test stubs 'save' (sinon.js:8), which makes its write",
     });
   });
 
