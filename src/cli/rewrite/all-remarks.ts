@@ -16,8 +16,9 @@ interface Source {
 }
 
 export interface Remark {
-  /** What the table calls it, such as `question 2`. */
-  readonly label: string;
+  /** With `number`, what the table calls it, such as `question 2`. */
+  readonly noun: string;
+  readonly number: number;
   readonly text: string;
   readonly rows: ReadonlySet<Source>;
   /** The questions that have this text, each under its own id. */
@@ -61,7 +62,8 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
 function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
   const alike = groupBy(entries, ({ text, question }) => text + (question === undefined ? '' : choicesKey(question)));
   return [...alike.values()].map((group, index) => ({
-    label: `${noun} ${index + 1}`,
+    noun,
+    number: index + 1,
     text: group[0]?.text ?? '',
     rows: new Set(group.map(({ row }) => row)),
     questions: group.flatMap(({ question }) => question ?? []),
@@ -77,7 +79,7 @@ export function remarkLines(remarks: readonly Remark[]): readonly string[] {
   const paragraphs = new Map<string, Remark[]>();
   for (const remark of remarks) {
     const [question] = remark.questions;
-    const key = question === undefined ? remark.label.replace(/\d+/, '') : choicesKey(question);
+    const key = question === undefined ? remark.noun : choicesKey(question);
     getOrMake(paragraphs, key, (): Remark[] => []).push(remark);
   }
   return [...paragraphs.values()].flatMap((paragraph) => {
@@ -86,7 +88,7 @@ export function remarkLines(remarks: readonly Remark[]): readonly string[] {
   });
 }
 
-function textLines({ label, text, questions }: Remark): readonly string[] {
+function textLines({ noun, number, text, questions }: Remark): readonly string[] {
   const [first] = questions;
   const kind = first === undefined ? '' : ` (${kindOf(first.id)})`;
   const flags = questions
@@ -95,7 +97,7 @@ function textLines({ label, text, questions }: Remark): readonly string[] {
       const advice = recommended === undefined ? '' : `  Recommended: ${recommended.value}. ${recommended.reason}`;
       return `  --answer ${shellWord(id)}=<${choices.map(({ value }) => value).join('|')}>${advice}`;
     });
-  return [`${label.charAt(0).toUpperCase()}${label.slice(1)}${kind}: ${oneLine(text)}`, ...new Set(flags)];
+  return [`${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${number}${kind}: ${oneLine(text)}`, ...new Set(flags)];
 }
 
 function choiceLines(question: Question): readonly string[] {

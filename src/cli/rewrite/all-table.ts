@@ -1,3 +1,4 @@
+import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Question, Reason, RiskList } from '../../core/outcome.js';
 import { oneLine } from '../git/description.js';
@@ -87,7 +88,10 @@ const forTerminal = /^(?:No pull request|Not committed|Pushed|The pull request|T
 
 function details(row: Row, remarks: readonly Remark[]): string {
   const { status, branch, stackedOn, url, risks, notes = [] } = row;
-  const numbers = remarks.flatMap(({ rows, label }) => (rows.has(row) ? label : []));
+  const own = remarks.filter(({ rows }) => rows.has(row));
+  const numbers = [...groupBy(own, ({ noun }) => noun)].map(
+    ([noun, each]) => `${noun}${each.length > 1 ? 's' : ''} ${each.map(({ number }) => number).join(' ')}`,
+  );
   const parts = [
     notes.map((note) => /^Protection: ([\w-]+)/.exec(note)?.[1]).find(Boolean),
     branch,
