@@ -1,6 +1,7 @@
 import path from 'node:path';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
+import { findCause } from '../../src/prove/causes.js';
 import { compareCalls, withoutOwnStatements } from '../../src/prove/compare.js';
 import { matchRecord } from '../../src/prove/match.js';
 import { readTrace } from '../../src/prove/read-trace.js';
@@ -28,6 +29,15 @@ it('does not count a message that was rolled back as published', () => {
   expect(compareCalls([publishing(true), publishing(true)], [publishing(false), call()])).toMatchObject([
     { what: "'a' was published", counts: [2, 0] },
   ]);
+});
+
+it.each([
+  [{ site: 'Listener.php:9', isConnected: true }, /^its database is real.* listener: (?!.*joinPool)/],
+  [{ site: 'Listener.php:9', isConnected: false }, /^it ran without a database connection: (?!.*joinPool)/],
+  [{ site: 'a.js:9:1', stubs: null, statements: [{ isWrite: true }] }, /does not pass NODE_OPTIONS on/],
+])('gives the cause and the remedy for a call with %j', (fields, text) => {
+  const { reason, remedy } = findCause([{ ...call(), ...fields }], () => '');
+  expect(`${reason}: ${remedy}`).toMatch(text);
 });
 
 it('leaves out the writes to the outbox and the inbox, and no others', () => {
