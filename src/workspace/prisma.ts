@@ -31,6 +31,16 @@ export function prismaDatabase(workspace: Workspace, root: string): Database | n
   return likely.includes(named) ? named : null;
 }
 
+export const PRISMA_ON_MONGODB =
+  "The service reaches MongoDB through Prisma. 'scan' and 'check' work, but an outbox on MongoDB needs Mongoose or the MongoDB driver.";
+
+export function isPrismaOnMongodb(workspace: Workspace, root: string): boolean {
+  const providers = datasourcesFor(workspace, root).map((file) =>
+    providerIn(datasourceIn(workspace.read(file) ?? '') ?? ''),
+  );
+  return providers.length > 0 && providers.every((provider) => provider === 'mongodb');
+}
+
 export function hasPrismaSchema(workspace: Workspace, root: string): boolean {
   return datasourcesFor(workspace, root).length > 0;
 }

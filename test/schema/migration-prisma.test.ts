@@ -162,7 +162,9 @@ describe('Prisma', () => {
       expect(refused(plan({ 'prisma/schema.prisma': datasource() }, tables, 'outbox'))).toEqual([
         'option-not-possible',
       ]);
-    expect(refused(plan({ 'prisma/schema.prisma': datasource('', 'mongodb') }))).toEqual(['unknown-database']);
+    const onMongodb = plan({ 'prisma/schema.prisma': datasource('', 'mongodb') });
+    expect(refused(onMongodb)).toEqual(['unsupported-database']);
+    expect(JSON.stringify(onMongodb)).not.toContain('--database postgresql');
   });
 
   it('takes the schema whose models the service writes', () => {

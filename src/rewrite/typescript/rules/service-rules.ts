@@ -1,3 +1,4 @@
+import { isPrismaOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findOldDriver } from '../../../generate/code/compiler-settings.js';
@@ -85,6 +86,8 @@ export function checkDatabase(given: PlanState): { readonly state: PlanState; re
       'database-unsupported',
       `'${limited.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
     );
+  else if (service.database === null && isPrismaOnMongodb(code.context.workspace, service.root))
+    verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
   else if (service.database === null || service.database === 'sqlite')
     verdict.refuse(
       'database-unsupported',
