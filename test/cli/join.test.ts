@@ -26,6 +26,7 @@ function project(packages, files) {
       ? []
       : ['--tool', 'sql', '--database', packages.includes('mysql2') ? 'mysql' : 'postgresql'];
   return {
+    cwd,
     run,
     setUp: (...more) => run('migration', 'outbox', ...tool, '--write', ...more),
     read: (file) => readFileSync(path.join(cwd, file), 'utf8'),
@@ -113,6 +114,26 @@ describe('the first set-up', () => {
     expect(await setUp()).toMatchObject({ outcome: 'written' });
     expect(read('src/db.ts')).toContain(joined);
     expect(read('src/db.ts')).toContain("import { joinPool } from './outbox';");
+  });
+
+  it('joins a test module with a connection of its own, unless that is to a stand-in', async () => {
+    const module = nest('SequelizeModule', '@nestjs/sequelize');
+    const inMemory = module.replace('({})', "({ dialect: 'sqlite' })");
+    const named = module.replace('({})', "({ name: 'reports' })");
+    const { cwd, read } = project(['sequelize', '@nestjs/sequelize', 'pg'], {
+      'src/db.ts': module,
+      'tests/testing.module.ts': module,
+      'tests/memory.module.ts': inMemory,
+      'tests/named.module.ts': named,
+    });
+    const { stdout } = await outboxify(
+      ['migration', 'outbox', '--tool', 'sql', '--database', 'postgresql', '--write'],
+      { cwd },
+    );
+    expect(read('tests/testing.module.ts')).toContain('inject: [getConnectionToken()], useFactory: joinPool');
+    expect(read('tests/testing.module.ts')).toContain("import { joinPool } from '../src/outbox';");
+    expect([read('tests/memory.module.ts'), read('tests/named.module.ts')]).toEqual([inMemory, named]);
+    expect(stdout).toContain("Tests make their own connection in 'tests/testing.module.ts'.");
   });
 
   it.each([

@@ -1,3 +1,4 @@
+import { isTestFile } from '../../editing/project.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
@@ -88,8 +89,11 @@ export function describeEdits(
         `Importing ${quote(outbox)} also starts recovery, which polls the outbox table. OUTBOX_RECOVERY=off turns it off.`,
       ]
     : [];
+  const tests = joinedIn.filter(isTestFile);
+  const ofTests = `Tests make their own connection in ${tests.map(quote).join(', ')}. Run the migration on their database too.`;
   return [
     `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler join the outbox's transaction.`,
+    ...(tests.length === 0 ? [] : [ofTests]),
     ...recovery,
   ];
 }

@@ -1,5 +1,6 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
+import { groupBy } from '../../core/group.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { contextFor } from '../../rewrite/engine/context.js';
 import { toChanges } from '../../rewrite/engine/proof.js';
@@ -11,6 +12,7 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { addCall } from './add-call.js';
 import { findSites, type Site } from './sites.js';
+import { findTestSites } from './test-sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
@@ -60,8 +62,9 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   });
   const [reason] = result.kind === 'skip' ? [result.reason] : verdict.reasons;
   if (result.kind !== 'edits' || reason !== undefined) return reason?.message.replace(/\.$/, '') ?? '';
+  const isInNest = sharing.pool === null && sites.some(({ kind }) => kind === 'module');
   return {
-    changes: toChanges(project.workspace, result.edits),
+    changes: [...toChanges(project.workspace, result.edits), ...(isInNest ? joinTests(code) : [])],
     libraryFiles: () =>
       sharing.pool === null
         ? []
@@ -69,6 +72,24 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
     sharedPool: sharing.pool,
     notes: notesOn(code, sharing.pool),
   };
+}
+
+/** A test that cannot be edited stays as it is, and does not keep the service from being joined. */
+function joinTests(code: Code): readonly Change[] {
+  return [...groupBy(findTestSites(code), ({ node }) => fileOf(node)).values()].flatMap((sites) => {
+    const verdict = new Verdict({});
+    const edits = new ScopeEdits(code, verdict);
+    const result = guarded(() => {
+      for (const site of sites) {
+        addCall(edits.set, site);
+        edits.need(site.node, 'joinPool', 'join');
+      }
+      return { kind: 'edits', edits: edits.finish(), followUps: [] };
+    });
+    return result.kind === 'edits' && verdict.reasons.length === 0
+      ? toChanges(code.context.workspace, result.edits)
+      : [];
+  });
 }
 
 /** Returns why a service cannot have one outbox at all, or null. */

@@ -51,7 +51,7 @@ export function findSites(code: Code): readonly Site[] | string {
   return [...sites.values()];
 }
 
-function cannotImportOutbox({ context: { workspace, service } }: Code, file: string): boolean {
+export function cannotImportOutbox({ context: { workspace, service } }: Code, file: string): boolean {
   const isTypeScript = outboxLanguage(workspace, service) === 'ts';
   return (
     isTypeScript &&
@@ -71,7 +71,7 @@ function findModelSites(code: Code): readonly Site[] {
     .map((node) => ({ kind: 'value', node }));
 }
 
-function toSite(code: Code, node: Maker): Site | null {
+export function toSite(code: Code, node: Maker): Site | null {
   if (ts.isClassLike(node)) return nameOf(code, node) === 'postgres:default' ? null : { kind: 'class', node };
   const token = tokenOf(code, node);
   if (token !== null) {
