@@ -192,7 +192,7 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
 }
 
 function crashText({ kind, stage, protection }: Finding, event: string): string {
-  if (protection === 'gap') return `a crash here still loses ${event}; an outage of the broker does not`;
+  if (protection === 'gap') return `a crash here still loses ${event}`;
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
   return kind === 'lost-event'
     ? `a crash here loses ${event}, and no log says so`

@@ -332,3 +332,120 @@ export class Bridge {
   for (const name of ['Loans.emits', 'Loans.awaits']) expect((await rewrite(name)).reasons).toEqual([]);
   for (const kept of ['{ async: true })', ...Object.values(handlers)]) expect(read('src/loans.ts')).toContain(kept);
 });
+
+describe('a failed send in a service with middleware', () => {
+  const wrap =
+    'const wrap = (fn) => (req, res, next) => fn(req, res).catch(next);\nexports.route = wrap(exports.lend);';
+  const onError = (work) => `exports.onError = async (error, req, res, next) => { ${work} res.status(500).end(); };`;
+  const serve = (reaction) =>
+    `exports.serve = async (req, res, next) => {\n  try {\n    await exports.lend(req.id);\n  } catch (error) {\n    ${reaction}\n  }\n};`;
+  const onFinish = (work) =>
+    `exports.watch = (req, res, next) => { res.on('finish', async () => { if (res.statusCode >= 500) ${work} }); next(); };`;
+  const undo = "await db('loans').del();";
+  const log = "await db('error_logs').insert({ text: 'failed' });";
+
+  it.each([
+    ['is kept if nothing awaits it', [wrap, onError(undo)], "queue.add('lent', { id });", false],
+    ['is kept if the middleware only logs', [wrap, onError(log)], add, false],
+    ['is withdrawn if the middleware deletes', [wrap, onError(undo)], add, true],
+    ['is withdrawn if the middleware calls out', [wrap, onError(call)], add, true],
+    ['is withdrawn if the middleware cannot be seen', [wrap], add, true],
+    ['is withdrawn if a catch passes it to one that deletes', [serve('next(error);'), onError(undo)], add, true],
+    ['is withdrawn if the status leads to a delete', [serve('res.statusCode = 500;'), onFinish(undo)], add, true],
+    ['is kept if the status is only logged', [serve('res.statusCode = 500;'), onFinish(log)], add, false],
+  ])('%s', async (_, around, lend, withdraws) => {
+    const files = script(head, { lend });
+    const { run } = await project(
+      { ...files, 'src/loans.js': [files['src/loans.js'], ...around].join('\n') },
+      packages,
+    );
+    const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
+    expect(scopeOf(patch).options.includes('withdraw')).toBe(withdraws);
+  });
+});
+
+it('commits the update of a row of unknown origin before an outside call', async () => {
+  const source = `const { Sequelize } = require('sequelize');
+const { Queue } = require('bullmq');
+const axios = require('axios');
+const sequelize = new Sequelize('postgres://localhost/library');
+const Loan = sequelize.define('Loan', {});
+const queue = new Queue('loans');
+async function register(card) {
+  await card.update({ used: true });
+  await axios.post('/cards');
+  await Loan.create({});
+}
+exports.lend = async function lend(req) {
+  await register(await req.user.getCard());
+  await queue.add('lent', {});
+};`;
+  const dependencies = { sequelize: '*', pg: '*', bullmq: '*', axios: '*' };
+  const files = { 'package.json': JSON.stringify({ name: 'library', dependencies }), 'src/loans.js': source };
+  const { patch } = await (await project(files, [])).run('rewrite', 'lend', '--to', 'dual-publish');
+  expect(patch).toMatch(/\+ +await commitSoFar\(\);\n +await axios\.post/);
+  expect(patch).toContain("protection: 'last-write'");
+});
+
+it('names the call of a gap and the call that passes a secret, and mentions no relay that the service lacks', async () => {
+  const helpers = `const far = new Queue('far', { connection: { host: 'far' } });
+async function enqueue(data) { await far.add('mail', data); }`;
+  const { run } = await project(
+    script(`${head}\n${helpers}`, {
+      shared: `await saveAndTell(id);\n  try {\n    ${add}\n  } catch {\n    await db('loans').del();\n  }`,
+      invite: 'const { inviteLink: link } = flag;\n  await enqueue({ link });',
+    }),
+    packages,
+  );
+  const notesOf = async (name) =>
+    (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).notes.join('\n');
+  const [shared, invite] = [await notesOf('shared'), await notesOf('invite')];
+  expect.soft(shared).toMatch(/Protection: gap\..*axios\.post\('\/books'\)/);
+  expect.soft(shared).not.toContain('loses nothing');
+  expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to hold a secret \('inviteLink'\)/);
+  expect.soft(invite).not.toContain('several connections');
+});
+
+it('offers a queue to recovery once, also if its publisher connects first', async () => {
+  const jobs = `class Jobs {
+  constructor() {
+    this.builds = new Queue('builds');
+  }
+  async start(id) {
+    await this.builds.waitUntilReady();
+    return this.builds.add('build', { id });
+  }
+  stop(id) {
+    return this.builds.add('stop', { id });
+  }
+}
+const jobs = new Jobs();`;
+  const handlers = { begin: 'await jobs.start(id);', end: 'await jobs.stop(id);' };
+  const { rewrite, read } = await project(script(`${head}\n${jobs}`, handlers), packages);
+  for (const name of ['begin', 'end']) expect(await rewrite(name)).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js').match(/recoverWith\(/g)).toHaveLength(1);
+});
+
+it('gives a queue no connection of its own for options that a function returns to a decorator', async () => {
+  const module = `import { Module } from '@nestjs/common';
+import { BullModule } from '@nestjs/bull';
+import { loanOptions } from './options';
+@Module({ imports: [BullModule.forRoot({ redis: { host: 'near' } }), BullModule.registerQueue(loanOptions())] })
+export class AppModule {}`;
+  const imports = "import { InjectQueue } from '@nestjs/bull';\nimport { Queue } from 'bull';";
+  const patchOf = async (options) => {
+    const files = {
+      ...nest(
+        "@InjectQueue('loans') private readonly queue: Queue",
+        { lend: "await this.queue.add('lent', { id });" },
+        imports,
+      ),
+      'src/app.module.ts': module,
+      'src/options.ts': `export function loanOptions() {\n  return { name: 'loans', ${options} };\n}`,
+    };
+    const { run } = await project(files, [...nestPackages, '@nestjs/bull', 'bull']);
+    return (await run('rewrite', 'Loans.lend', '--to', 'dual-publish')).patch;
+  };
+  expect(await patchOf("redis: { host: 'far' }")).toContain("connection: 'loans'");
+  expect((await patchOf('prefix: undefined')).includes("connection: 'loans'")).toBe(false);
+});

@@ -1,7 +1,7 @@
 /** What the owner is told about a stored payload. A broker forgets a message soon; the outbox and its backups keep it. */
 
 const SECRET =
-  /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset|verification|magic|invite|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
+  /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset(?:_password)?|verify|verification|magic|invite|invitation|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
 
 export const WARNING = 'Warning: ';
 
@@ -9,7 +9,7 @@ export function isIdName(name: string): boolean {
   return /(?:^id|Id|_id)s?$/.test(name);
 }
 
-function isSecretName(name: string): boolean {
+export function isSecretName(name: string): boolean {
   return SECRET.test(
     name
       .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')

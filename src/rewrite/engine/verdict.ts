@@ -61,11 +61,12 @@ export class Verdict {
   }
 
   /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
-  assume(question: Decision, value: string, note: string): string {
+  assume(question: Decision, value: string, note: string | null): string {
     const { id, choices } = question;
     if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
-    this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
+    if (note !== null)
+      this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
     return value;
   }
 

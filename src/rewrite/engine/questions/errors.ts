@@ -64,7 +64,7 @@ export function skippedCatchQuestion(change: string, statement: string): Wording
     choices: [
       {
         value: 'go-on',
-        text: 'A failed send is logged, and the message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or telling the caller, no longer happens.',
+        text: 'A failed send is logged, and the message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or telling the caller, no longer happens.',
       },
     ],
   };
@@ -92,7 +92,7 @@ export function compensationQuestion({
     choices: [
       {
         value: 'go-on',
-        text: `The message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. ${isSubscriber ? 'The error is logged, and the delivery counts as processed.' : 'If the catch throws the error on, the caller still gets it.'}`,
+        text: `The message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. ${isSubscriber ? 'The error is logged, and the delivery counts as processed.' : 'If the catch throws the error on, the caller still gets it.'}`,
       },
     ],
   };
@@ -104,7 +104,7 @@ export function outcomeQuestion(reader: string): Wording {
     choices: [
       {
         value: 'go-on',
-        text: 'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until the relay sends it.',
+        text: 'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until recovery or a relay sends it.',
       },
     ],
   };

@@ -13,7 +13,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     gap: {
       choices: ['as-is', 'close'],
       about:
-        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today, and an outage of the broker loses nothing. 'close' asks where each such call belongs.",
+        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today. 'close' asks where each such call belongs.",
       example: ['await orders.insert(order);', 'await payments.charge(order);', "await queue.add('placed', order);"],
     },
     external: {

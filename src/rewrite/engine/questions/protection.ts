@@ -16,7 +16,7 @@ export function gapQuestion(id: string, calls: readonly string[], other: string 
     choices: [
       {
         value: 'as-is',
-        text: 'The handler does what it did before. A crash in the gap loses the event, as today; an outage of the broker loses nothing.',
+        text: 'The handler does what it did before. A crash in the gap loses the event, as today.',
       },
       {
         value: 'close',
@@ -33,5 +33,10 @@ export function describeProtection(protection: Protection, place: string): strin
     return 'Protection: all-writes. A crash leaves all writes with their event, or none.';
   if (protection === 'last-write')
     return `Protection: last-write. The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`;
-  return `Protection: gap. A crash during ${place} loses the event, as today. An outage of the broker loses nothing.`;
+  return `Protection: gap. A crash during ${place} loses the event, as today.`;
+}
+
+/** For a gap that no outside call of the scope makes. `cause` names what does. */
+export function describeOtherGap(cause: string | null): string {
+  return `Protection: gap. A crash between the write and its publish loses the event, as today. ${cause ?? ''}`.trim();
 }

@@ -51,7 +51,7 @@ export function sendModeQuestion(call: string): Wording {
     choices: [
       {
         value: 'log',
-        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until the relay sends it.',
+        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until recovery or a relay sends it.',
       },
       {
         value: 'throw',
@@ -59,7 +59,7 @@ export function sendModeQuestion(call: string): Wording {
       },
       {
         value: 'background',
-        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until the relay sends it.',
+        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until recovery or a relay sends it.',
       },
     ],
   };
@@ -76,7 +76,7 @@ export function orderQuestion({
     choices: [
       {
         value: 'commit-first',
-        text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${ignoresJobId ? '' : ` ${jobIdChanges}`}`,
+        text: `The write commits even if the broker is down. The message then waits in the outbox until recovery or a relay sends it, so a row can say that it is sent before it is.${ignoresJobId ? '' : ` ${jobIdChanges}`}`,
       },
     ],
   };

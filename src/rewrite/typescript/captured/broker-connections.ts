@@ -1,12 +1,13 @@
 import { ts } from '../../../core/typescript.js';
 import { connectionVariable } from '../../../generate/code/connections.js';
+import { findCodeFile } from '../../../generate/code/language.js';
 import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
 import type { Code } from '../trace/code.js';
 import { injectionsOf, toPattern } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
-import { bare, calledBy, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
+import { bare, calledBy, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { constructionsOf, isRepeated } from '../trace/pools.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
@@ -26,6 +27,9 @@ export function askForConnection(
   const wrong = /^(?:bull|redis)/.test(bus.transport)
     ? "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server"
     : "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
+  const { workspace, service } = code.context;
+  // Without a relay the answer changes nothing yet, and 'outboxify relay' names the variable.
+  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
   const answer = verdict.assume(
     {
       id: questionId('connection', code.context.service.name, bus.transport, name),
@@ -40,7 +44,9 @@ export function askForConnection(
       }),
     },
     'own',
-    `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
+    !hasRelay
+      ? null
+      : `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
   );
   return answer === 'own' ? name : undefined;
 }
@@ -157,10 +163,10 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
       return ofAll([callee.expression, ...all.filter(ts.isObjectLiteralExpression)]);
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
-    // A function without arguments that only returns options stands for those.
+    // A function without arguments that only returns options stands for those. The analysis resolves no call in a decorator.
     const results =
       ts.isCallExpression(node) && all.length === 0
-        ? calledBy(code, node).filter(isFunctionNode).flatMap(resultsOf)
+        ? [...new Set([...calledBy(code, node), ...endsOf(code, callee)])].filter(isFunctionNode).flatMap(resultsOf)
         : [];
     if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
       return ofAll(results);

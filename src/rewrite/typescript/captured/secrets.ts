@@ -1,21 +1,35 @@
-import { describeSecrets, isIdName } from '../../engine/secrets.js';
+import { describeSecrets, isIdName, isSecretName } from '../../engine/secrets.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
-import { describe, type Frame, type PublishStep } from '../trace/trace.js';
+import { describe, levelsOf, type Frame, type PublishStep } from '../trace/trace.js';
 
 const MAX_NODES = 2_000;
 
+interface Name {
+  readonly name: string;
+  readonly frame: Frame | null;
+}
+
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
-  verdict.notes.add(() => describeSecrets(`the message of ${describe(step.call)}`, findNames(code, step)));
+  verdict.notes.add(() => {
+    const secrets = findNames(code, step).filter(({ name }) => isSecretName(name));
+    // A shared publisher only passes on what its caller has put into the message.
+    const source = levelsOf(step).findLast(({ frame }) => secrets.some((each) => each.frame === frame)) ?? step;
+    const call = source === step ? step.call : source.node;
+    return describeSecrets(
+      `the message of ${describe(call)}`,
+      secrets.map(({ name }) => name),
+    );
+  });
 }
 
 /** Returns the names of the fields and variables from which the arguments of a publish are built. */
-function findNames(code: Code, { node: host, call, frame: start }: PublishStep): readonly string[] {
-  const names = new Set<string>();
+function findNames(code: Code, { node: host, call, frame: start }: PublishStep): readonly Name[] {
+  const names: Name[] = [];
   const seen = new Set<ts.Node>();
   const visit = (node: ts.Node, frame: Frame | null): void => {
     if (seen.has(node) || seen.size > MAX_NODES || ts.isTypeNode(node)) return;
@@ -23,16 +37,18 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
     if (ts.isPropertyAssignment(node)) {
       if (host !== call && node.name.getText() === 'client') return;
       if (isIdName(node.name.getText())) return;
-      names.add(node.name.getText().replace(/['"]/g, ''));
+      names.push({ name: node.name.getText().replace(/['"]/g, ''), frame });
       visit(node.initializer, frame);
     } else if (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) {
       const name = ts.isIdentifier(node) ? node.text : node.name.text;
       if (isIdName(name)) return;
-      names.add(name);
+      names.push({ name, frame });
       const value = followFurther(code, { node, frame });
       visit(value.node, value.frame);
       // A text that is rendered from a token holds it: `const { html } = render(link)`.
       const part = ts.isIdentifier(value.node) ? findVariable(value.node, value.node.text) : null;
+      if (part !== null && ts.isBindingElement(part) && part.propertyName !== undefined)
+        names.push({ name: part.propertyName.getText(), frame: value.frame });
       const whole = part !== null && ts.isBindingElement(part) ? part.parent.parent.initializer : undefined;
       if (whole !== undefined) visit(whole, value.frame);
     } else if (ts.isCallOrNewExpression(node)) {
@@ -43,5 +59,5 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
     else node.forEachChild((child) => visit(child, frame));
   };
   for (const argument of host === call ? call.arguments : host.arguments.slice(1, 2)) visit(argument, start);
-  return [...names];
+  return names;
 }

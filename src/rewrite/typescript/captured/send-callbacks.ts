@@ -34,7 +34,7 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   for (const answer of callback.parameters.slice(1)) walk.bind(answer, frame, ANSWER);
   const [need] = walk.uses.needs;
   if (need !== undefined) return refuseResult(state, step, need);
-  const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until the relay sends it.`;
+  const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until recovery or a relay sends it.`;
   if (identifiersIn(callback).every((name) => settlerOf(name, frame) === null))
     return void verdict.notes.add(`The callback of ${describe(call)} ${change}`);
   verdict.decide({ id: questionId('confirm', fileOf(call), method), ...confirmQuestion(describe(call), change) });

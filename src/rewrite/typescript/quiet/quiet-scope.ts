@@ -5,7 +5,7 @@ import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { supports } from '../../../generate/code/api-level.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
-import { describeProtection, gapQuestion } from '../../engine/questions/protection.js';
+import { describeOtherGap, describeProtection, gapQuestion } from '../../engine/questions/protection.js';
 import { publishFirstQuestion } from '../../engine/questions/sends.js';
 import { kindOf } from '../../engine/questions/kinds.js';
 import { guarded } from '../../engine/refusal.js';
@@ -117,8 +117,9 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   for (const note of verdict.reasons.length > 0 ? [] : bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const [start = fn] = worst.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
-  const place = protection === 'gap' ? (calls[0] ?? 'the time between the write and its publish') : describe(start);
-  return finishScopes({ code, findings, verdict, edits }, scopes, describeProtection(protection, place), protection);
+  const place = protection === 'gap' ? calls[0] : describe(start);
+  const stated = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
+  return finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
 }
 
 /** Explains a gap that is a send, and no outside call. */

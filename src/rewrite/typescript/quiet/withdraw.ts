@@ -5,6 +5,7 @@ import {
   enclosingFunction,
   findIn,
   isAssignment,
+  isAsync,
   isFunctionNode,
   isInside,
   statementOf,
@@ -17,25 +18,29 @@ import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { calledBy } from '../trace/origins.js';
-import { isOnOwnData, isReadEffect, mainEffectOf } from '../trace/outside-effects.js';
+import { isOnOwnData, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { rowChangeOf } from '../trace/row-changes.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { ancestorsOf, fileOf, isPublish, isWrite, levelsOf, rangeOf, type Level, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { alwaysFails, useOf } from '../trace/uses.js';
-import { catchesAt, isLogOnly, type Catch } from './catches.js';
+import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
 import type { Send } from './sends.js';
 
 const MAX_CALLER_DEPTH = 5;
+/** A read of the response's status, in Express or Koa. */
+const STATUS = /\b(?:(?:res|response)\.statusCode|ctx\.(?:response\.)?status)\b(?! *=[^=])/;
+const LOG_TABLE = /(?:(?<!back|cata)log|audit|error|event)(?:_?(?:entry|entrie|entity|model))?$/;
 
 /** Returns the code that reacts to a failed send, or null if that error is at most logged and reported. */
 export function findCompensation(state: PlanState, sends: readonly Send[]): ts.Node | null {
   const { code, findings } = state;
   const writesLater = findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
-  for (const { step, isInTransaction } of sends) {
+  for (const { step, isInTransaction, isAnswered } of sends) {
     if (isInTransaction) continue;
     // The root frame ends at the span, and the search goes on beyond that.
     const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
-    const found = search(code, levels, writesLater, 0);
+    const found = search(code, levels, writesLater, 0, isAnswered);
     if (found !== null) return found;
   }
   return null;
@@ -52,13 +57,35 @@ function levelAt(node: ts.Node): Level {
   return { frame: { parent: null, site: null, kind: 'root', fn }, node };
 }
 
-/** Follows an error up through some levels, and then through the callers of the last one. */
-function search(code: Code, levels: readonly Level[], writesLater: boolean, depth: number): ts.Node | null {
+/** Follows an error up through some levels, and then through the callers of the last one. `startsAsPromise`: it rejects the promise of the first. */
+function search(
+  code: Code,
+  levels: readonly Level[],
+  writesLater: boolean,
+  depth: number,
+  startsAsPromise: boolean,
+): ts.Node | null {
+  let isPromise = startsAsPromise;
   for (const level of levels) {
     const { frame } = level;
+    if (isPromise && isDropped(level.node)) return null;
+    const { kind, isStarted } = useOf(level.node);
     const catches = catchesAt(level);
+    // A continuation or a `catch` may hand the error to a callback.
+    const rejects: boolean =
+      !isStarted && catches.every(passesOn) && (isAsync(frame.fn) || (isPromise && kind === 'returned'));
+    isPromise = rejects && (frame.kind === 'call' || frame.kind === 'root');
     for (const each of catches) {
       if (hasEffects(code, each) || isRetryLoop(each)) return each.body;
+      const middleware = callsNext(each)
+        ? findMiddleware(code, 'error')
+        : /\b(?:res|response|ctx)\./.test(each.body.getText())
+          ? findMiddleware(code, 'status')
+          : null;
+      if (middleware !== null) return middleware;
+      // Only a middleware that can be read is known to be harmless.
+      if (each.body.getText() === 'next' && findErrorHandlers(code, null).length > 0 && !actsAfter(code, each))
+        return null;
       if (mayThrow(each)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back then.
       if (tellsOutcome(each) && (writesLater || depth > 0 || actsAfter(code, each) || isReadByCallers(code, each)))
@@ -82,26 +109,57 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, dept
   if (retry !== undefined) return retry.expression;
   for (const call of new Set([...host, ...code.callersOf(fn)])) {
     if (isTestFile(fileOf(call)) || enclosingFunction(call) === null) continue;
-    const found = search(code, [levelAt(call)], false, depth + 1);
+    const found = search(code, [levelAt(call)], false, depth + 1, isPromise && !host.some((each) => each === call));
     if (found !== null) return found;
   }
-  return depth === 0 ? findErrorHandler(code, null) : null;
+  return depth === 0 ? findMiddleware(code, 'error') : null;
 }
 
-/** Returns an error middleware of Express, or an exception filter of Nest, that has effects. It may get any handler's error. */
-const findErrorHandler = oncePerService((code, _: null): ts.Node | null => {
+/** The error middlewares of Express and the exception filters of Nest. They may get any handler's error. */
+const findErrorHandlers = oncePerService((code, _: null): readonly FunctionNode[] => {
   const isHandler = (node: ts.Node): node is FunctionNode =>
     isFunctionNode(node) &&
     ((node.parameters.length === 4 && /^_?(?:e|err|error)$/.test(node.parameters[0]?.name.getText() ?? '')) ||
       (ts.isMethodDeclaration(node) && node.name.getText() === 'catch'));
-  const found = findInSources(code, /\(\s*_?(?:e|err|error)\b[^()]*,[^()]*,[^()]*,[^()]*\)|@Catch\b/, isHandler).find(
-    (fn) =>
-      stepsOf(code, { frame: { parent: null, site: null, kind: 'root', fn }, node: fn }).some(
-        (step) => isWrite(step) || isPublish(step),
-      ),
+  return findInSources(code, /\(\s*_?(?:e|err|error)\b[^()]*,[^()]*,[^()]*,[^()]*\)|@Catch\b/, isHandler);
+});
+
+/** Returns a middleware with effects that gets a request's error, or that reads the status of its response. */
+const findMiddleware = oncePerService((code, gets: 'error' | 'status'): ts.Node | null => {
+  const readers = findInSources(code, STATUS, isFunctionNode).filter(readsFinalStatus);
+  const found = [...(gets === 'error' ? findErrorHandlers(code, null) : []), ...readers].find((fn) =>
+    stepsOf(code, { frame: { parent: null, site: null, kind: 'root', fn }, node: fn }).some(
+      (step) => isEffect(code, step) && (step.kind === 'external' ? startsWork(code, step) : !storesLog(code, step)),
+    ),
   );
   return found === undefined ? null : (found.name ?? found);
 });
+
+/** Whether a function reads the response's status after `await next()`, or when the response has ended. */
+function readsFinalStatus(fn: FunctionNode): boolean {
+  const isListener =
+    ts.isCallExpression(fn.parent) &&
+    /^(?:(?:\w+\.)+(?:on|once)\(\s*['"](?:finish|close)['"]|onFinished\()/.test(fn.parent.getText());
+  const waitsForHandler = (node: ts.Node): boolean =>
+    ts.isAwaitExpression(node) && node.expression.getText() === 'next()' && enclosingFunction(node) === fn;
+  return STATUS.test(fn.getText()) && (isListener || findIn(fn, waitsForHandler) !== undefined);
+}
+
+function storesLog(code: Code, step: Step): boolean {
+  const change = isWrite(step) ? rowChangeOf(code, step) : null;
+  return change?.kind === 'insert' && LOG_TABLE.test(change.table);
+}
+
+/** `.catch(next)`, or a `catch` that calls `next(error)`. */
+function callsNext({ body }: Catch): boolean {
+  return /^next$|(?<![.\w])next\([^)]/.test(body.getText());
+}
+
+/** Whether nothing can get the rejection of a call's promise. */
+function isDropped(call: ts.Node): boolean {
+  const { kind, isStarted } = useOf(call);
+  return kind === 'discarded' && !isStarted;
+}
 
 /** Whether the rest of a function has effects. */
 function actsAfter(code: Code, { frame: { fn }, node }: Level): boolean {

@@ -93,8 +93,16 @@ export function writeOffers(offers: readonly Offer[]): void {
     const container = 'list' in home ? home.list : home;
     const call = renderCall(name, recipe, 'list' in home ? home.self : null, edits.set.open(fileOf(container)).style);
     const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
+    // An offer that waits for the client first serves a publisher that does not.
+    const includes = (other: string): boolean =>
+      recipe.before.length + recipe.after.length === 0 &&
+      !/\b(?:const|let|var)\b/.test(other) &&
+      bare(other).startsWith(bare(`recoverWith(${name}async`)) &&
+      bare(other).includes(bare(`await send(${recipe.client})`));
     const isThere = callsIn(container).some(
-      (each) => each.expression.getText() === 'recoverWith' && bare(each.getText()) === bare(call),
+      (each) =>
+        each.expression.getText() === 'recoverWith' &&
+        (bare(each.getText()) === bare(call) || includes(each.getText())),
     );
     if (isThere || !edits.isNew(container, call)) continue;
     const place = byPlace.get(home) ?? { first: offer, calls: [] };

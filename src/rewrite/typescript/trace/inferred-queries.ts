@@ -11,6 +11,8 @@ import { questionId, type Verdict } from '../../engine/verdict.js';
 import { modelQuestion } from '../../engine/questions/databases.js';
 
 const MAKES_SQL = /\bpostgres(?:['"]\))?\(/;
+const CHANGES =
+  /^(?:(?:insert|update|delete|replace)(?:One|Many)?|create|upsert|save|destroy|restore|bulk\w+|(?:in|de)crement|find\w*(?:OrCreate|And(?:Update|Replace|Delete))|\$(?:add|set|remove|create))$/;
 const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
 /**
@@ -38,8 +40,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   // A write with a transaction of its own would stay outside the scope's.
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;
-  const changesRow =
-    /^(?:update|save|destroy|(?:in|de)crement|\$(?:add|set|remove|create))$/.test(methodOf(node)) && isRow(code, root);
+  // A joined pool takes the statement into the scope's transaction, whether or not the object is known to be a row.
+  const changesRow = CHANGES.test(methodOf(node)) && (code.isJoined || isRow(code, root));
   const step = {
     kind: 'query',
     node,
