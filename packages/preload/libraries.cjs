@@ -2,6 +2,8 @@
 'use strict';
 const Module = require('module');
 const vm = require('vm');
+const { watchNest } = require('./nest.cjs');
+const { withStandIns } = require('./plan.cjs');
 const { attach, isMock } = require('./publish.cjs');
 const { observe } = require('./replay.cjs');
 
@@ -75,14 +77,16 @@ function watchJest(names) {
     });
   };
   const watchRuntime = ({ prototype }) =>
-    patch(prototype, 'requireModule', function (proceed) {
+    patch(prototype, 'requireModule', function (proceed, _from, request) {
       if (runtime !== this) {
         loaded.clear();
         attach(this._environment.global);
       }
       // eslint-disable-next-line @typescript-eslint/no-this-alias
       runtime = this;
-      return proceed();
+      const exports = proceed();
+      if (isNestBuilder(request)) watchNest(exports, names, this._environment.global);
+      return exports;
     });
   patch(Module, '_load', (proceed, request) => {
     const exports = proceed();
@@ -142,6 +146,23 @@ function watchVitest(names) {
   });
 }
 
+function isNestBuilder(request) {
+  return /^\.\/testing-module\.builder(?:\.js)?$/.test(request);
+}
+
+/** For the modules that Node loads itself. */
+function watchNode(names) {
+  patch(Module, '_load', (proceed, request) => {
+    const exports = proceed();
+    if (isNestBuilder(request)) watchNest(exports, names, globalThis);
+    return exports;
+  });
+  const compile = Module.prototype._compile;
+  Module.prototype._compile = function (code, file, ...rest) {
+    return compile.call(this, withStandIns(code, file), file, ...rest);
+  };
+}
+
 function replace(object, name, value) {
   Reflect.defineProperty(object, name, { value, writable: true, configurable: true });
 }
@@ -149,6 +170,7 @@ function replace(object, name, value) {
 /** @type {(names: ReadonlySet<string>) => void} `names` are those of the project's handlers and wrappers. */
 function watchLibraries(names) {
   watchJest(names);
+  watchNode(names);
   watchSinon(names);
   watchVitest(names);
   Module.syncBuiltinESMExports();

@@ -62,9 +62,17 @@ function adapt(publish) {
   return { ...named, marks, send: (args, onSent) => dropSend(named, args, onSent) };
 }
 
+/** Returns what takes the place of the client that a wrapper makes, while it runs after its stub. Otherwise null. */
+function standIn() {
+  if (Object(stubCalls.getStore()).isReplay !== true) return null;
+  const client = {};
+  standIns.add(client);
+  return client;
+}
+
 /** @type {(global: object) => void} Jest gives each test file a global object of its own. */
 function attach(global) {
-  global[Symbol.for('outboxify.preload.v1')] = { adapt };
+  global[Symbol.for('outboxify.preload.v1')] = { adapt, standIn };
 }
 
 module.exports = { attach, isMock, standIns, stubCalls };

@@ -11,18 +11,21 @@ const { standIns, stubCalls } = require('./publish.cjs');
  * @typedef {import('./plan.cjs').Wrapper} Wrapper
  * @typedef {object} Runner
  * @property {object} global
- * @property {(file: string) => unknown} loadActual Returns a module past its mock, or null if the test has never run it.
+ * @property {(file: string, className: string | null) => unknown} loadActual Returns a module past its mock, or null if the test has never run it.
  * @typedef {object} Stub
  * @property {Runner} runner
  * @property {Error} madeAt
  * @property {string} [name] With `original`: what it has replaced.
  * @property {Function} [original]
+ * @property {object} [prototype] That of the real class, if the stub is on an object of another.
+ * @property {boolean} [isHandMade] It is a plain function, not the mock of a library.
  * @property {Function} [firstBehaviour] What a spy of Jest or Vitest does until the test gives it something else.
  */
 
 /** A wrapper may wait for a broker that the tests do not have. */
 const patienceMs = 1_500;
 const stalled = new Set();
+const keyOf = ({ file, className, name }) => `${file} ${className} ${name}`;
 const stalledReason = Symbol('stalled');
 
 /** @type {WeakMap<Function, Stub>} */
@@ -46,15 +49,18 @@ function siteOf({ stack }) {
   return site === undefined ? '' : site.startsWith('file:') ? fileURLToPath(site) : site;
 }
 
-/** @type {(mock: Function, stub: Omit<Stub, 'madeAt'>) => Function} Returns the mock as the code is to call it. */
+/** @type {(mock: Function, stub: Partial<Stub>) => Function} Returns the mock as the code is to call it. */
 function observe(mock, stub) {
   const known = stubs.get(mock);
   if (known !== undefined) {
     if (known.original === undefined) Object.assign(known, stub);
     return mock;
   }
+  // A spy on a hand-made fake hides the same real function.
+  const { isHandMade, original, prototype, runner } = stubs.get(stub.original) || {};
+  const hidden = isHandMade === true ? { original, prototype, runner } : {};
   const observed = new Proxy(mock, { apply: (_, self, args) => onCall(observed, self, args, mock) });
-  stubs.set(observed, { ...stub, madeAt: captureStack() });
+  stubs.set(observed, { ...stub, ...hidden, madeAt: stub.madeAt || captureStack() });
   return observed;
 }
 
@@ -86,8 +92,8 @@ function onCall(observed, self, args, mock) {
 }
 
 /** @type {(mock: Function, stub: Stub) => boolean} True for a spy that has no behaviour of its own. */
-function isPlainSpy(mock, { original, firstBehaviour }) {
-  if (original === undefined) return false;
+function isPlainSpy(mock, { original, firstBehaviour, isHandMade }) {
+  if (original === undefined || isHandMade === true) return false;
   if (mock.isSinonProxy === true) return !('callsFake' in mock);
   const behaviour = mock.getMockImplementation();
   return behaviour === firstBehaviour || behaviour === original;
@@ -141,7 +147,7 @@ function replay(call, trace) {
   if (!wrapper.publishes) note({ obstacle: 'writes' });
   else if (wrapper.effect !== null) note({ obstacle: 'effect', effect: wrapper.effect });
   else if (!plan.runsWrappers) note({ obstacle: 'breaks-tests' });
-  else if (stalled.has(wrapper)) noteError(stalledReason);
+  else if (stalled.has(keyOf(wrapper))) noteError(stalledReason);
   else
     try {
       const result = stubCalls.run({ isReplay: true, hasPublished: false }, () => callReal(call));
@@ -156,7 +162,7 @@ function replay(call, trace) {
 function inTime(promise, wrapper) {
   return new Promise((resolve, reject) => {
     const timer = schedule(() => {
-      stalled.add(wrapper);
+      stalled.add(keyOf(wrapper));
       reject(stalledReason);
     }, patienceMs);
     Promise.resolve(promise)
@@ -169,15 +175,17 @@ function callReal({ stub, wrapper, self, args }) {
   if (!wrapper.publishes || wrapper.effect !== null) throw new Unreachable();
   if (stub.original !== undefined && isBound(stub.original)) return stub.original(...args);
   const hasFields = Object.keys(wrapper.fields).every((name) => Object(self)[name] !== undefined);
-  if (stub.original !== undefined)
-    return Reflect.apply(stub.original, hasFields ? self : standInFor(Object.getPrototypeOf(self), wrapper), args);
+  const { original, prototype, runner } = stub;
+  if (prototype !== undefined) return Reflect.apply(original, standInFor(prototype, wrapper, runner), args);
+  if (original !== undefined)
+    return Reflect.apply(original, hasFields ? self : standInFor(Object.getPrototypeOf(self), wrapper, runner), args);
   const callIn = (exports) => {
     const owner = findOwner(exports, wrapper);
     if (owner === undefined) throw new Unreachable();
     const isReal = hasFields && Object.prototype.isPrototypeOf.call(owner, self);
-    return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper), args);
+    return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper, runner), args);
   };
-  const loaded = stub.runner.loadActual(wrapper.file);
+  const loaded = runner.loadActual(wrapper.file, wrapper.className);
   return isThenable(loaded) ? loaded.then(callIn) : callIn(loaded);
 }
 
@@ -191,8 +199,16 @@ function findOwner(exports, wrapper) {
 }
 
 /** Makes the `this` of a wrapper whose class the test never constructs. */
-function standInFor(owner, { fields, constants }) {
+function standInFor(owner, { fields, constants, delegates }, runner) {
   const self = Object.assign(Object.create(owner), constants);
+  for (const { field, name, file, className } of delegates) {
+    const wrapper = plan.wrappers.find(
+      (each) => each.name === name && each.file === file && each.className === className,
+    );
+    if (wrapper === undefined) throw new Unreachable(field);
+    const value = { ...self[field], [name]: (...args) => callReal({ stub: { runner }, wrapper, args }) };
+    Object.defineProperty(self, field, { value, configurable: true });
+  }
   for (const [name, role] of Object.entries(fields)) {
     if (self[name] !== undefined) continue;
     if (role === 'other') throw new Unreachable(name);
@@ -205,4 +221,4 @@ function standInFor(owner, { fields, constants }) {
   return self;
 }
 
-module.exports = { observe };
+module.exports = { captureStack, observe };

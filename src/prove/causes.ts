@@ -28,6 +28,12 @@ export function findCause(on: readonly TraceRecord[], cite: Cite, protection?: P
       reason: `a test stubs '${writer.name}'${cite(writer.site)}, which makes its write`,
       remedy: `Add a test that lets '${writer.name}' run on a real database.`,
     };
+  if (on.every(({ isJoined, statements }) => isJoined === false && statements.length === 0))
+    return {
+      reason: "the test process never called 'joinPool' for its database, so the scope has no pool",
+      remedy:
+        "If the tests make their own pool or module, pass that pool to 'joinPool' there too. If they have none, add a test on a real database.",
+    };
   if (!isGap && on.every(({ statements }) => statements.length === 0)) return explainNoStatement(on);
   if (blocked !== undefined && counted.length === 0) return explainStub(blocked, cite);
   if (messages.length === 0) return explainNoMessage(on);
@@ -77,7 +83,8 @@ function explainNoMessage(on: readonly TraceRecord[]): Cause {
       remedy: 'Add a test in which the handler succeeds.',
     };
   return {
-    reason: 'no call published: each took a path without a message, or a hand-made fake replaces the publisher',
+    reason:
+      'no call published: each took a path without a message, or a fake that cannot be seen replaces the publisher',
     remedy: "Add a test that gets as far as the broker's client, which may be a mock.",
   };
 }

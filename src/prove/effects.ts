@@ -4,6 +4,7 @@ import type { FunctionRef, ResolvedCall } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
 import {
+  callsIn,
   findFunction,
   findIn,
   isAssignment,
@@ -25,6 +26,20 @@ export interface Conduct {
   readonly effect: OtherEffect | null;
   /** The fields of `this` that it reads: a broker's client or a logger, for which an empty object can stand in, or any other. */
   readonly fields: Map<string, 'client' | 'logger' | 'other'>;
+  /** The fields of which it only calls methods of the project, such as `this.jobs.start()`. */
+  readonly delegates: readonly Delegate[];
+}
+
+export interface Delegate {
+  readonly field: string;
+  readonly name: string;
+  readonly callee: FunctionRef;
+}
+
+interface Reading {
+  readonly fields: Conduct['fields'];
+  readonly delegates: Delegate[];
+  readonly skipped: readonly ts.Node[];
 }
 
 type Invocation = ts.CallExpression | ts.NewExpression;
@@ -55,25 +70,38 @@ export function nodeOf(analysis: Analysis, { file, span }: FunctionRef): Functio
   return source === null ? null : findFunction(source, span);
 }
 
-/** Whatever is not on a list here counts as an effect, a query that only reads too. */
-export function readConduct(analysis: Analysis, start: FunctionRef): Conduct {
+/** Whatever is not on a list here counts as an effect, a query that only reads too. `skipped` is code of `start` that will not run. */
+export function readConduct(analysis: Analysis, start: FunctionRef, skipped: readonly ts.Node[] = []): Conduct {
   const fields: Conduct['fields'] = new Map();
+  const delegates: Delegate[] = [];
   const functions = [start];
   // The loop also visits the functions that it adds.
   for (const each of functions) {
-    const { effect, callees } = readFunction(analysis, each, each.className === start.className ? fields : new Map());
-    if (effect !== null) return { effect, fields };
+    const own = each.className === start.className ? { fields, delegates } : { fields: new Map(), delegates: [] };
+    const { effect, callees } = readFunction(analysis, each, { ...own, skipped: each === start ? skipped : [] });
+    if (effect !== null) return { effect, fields, delegates: [] };
     for (const callee of callees)
       if (!functions.some(({ file, span }) => file === callee.file && span.start === callee.span.start))
         functions.push(callee);
   }
-  return { effect: null, fields };
+  const whole = delegates.filter(({ field }) => !fields.has(field));
+  for (const { field } of delegates) fields.set(field, 'other');
+  return { effect: null, fields, delegates: whole };
+}
+
+/** Returns the clients that a function makes or fetches in the argument of `capture`. */
+export function findMadeClients(fn: FunctionNode): readonly ts.Expression[] {
+  const isInvocation = (node: ts.Node): boolean => ts.isCallExpression(node) || ts.isNewExpression(node);
+  return callsIn(fn)
+    .filter((call) => isCapture(call) && calledName(call) === 'capture')
+    .flatMap((call) => call.arguments[1] ?? [])
+    .filter((client) => isInvocation(client) || findIn(client, isInvocation) !== undefined);
 }
 
 function readFunction(
   analysis: Analysis,
   ref: FunctionRef,
-  fields: Conduct['fields'],
+  { fields, delegates, skipped }: Reading,
 ): { readonly effect: OtherEffect | null; readonly callees: readonly FunctionRef[] } {
   const fn = nodeOf(analysis, ref);
   if (fn === null) return { effect: { file: ref.file, line: ref.line, text: ref.name }, callees: [] };
@@ -94,8 +122,17 @@ function readFunction(
   const visit = (node: ts.Node): boolean => {
     // A method's decorator may do anything around it.
     if (ts.isDecorator(node) && node.parent === fn) effects.push(node);
-    if (ts.isDecorator(node) || isSendBlock(node)) return false;
-    if (ts.isPropertyAccessExpression(node) && isThis(node.expression)) noteField(node, fields);
+    if (
+      ts.isDecorator(node) ||
+      isSendBlock(node) ||
+      skipped.some(({ pos, end }) => pos === node.pos && end === node.end)
+    )
+      return false;
+    if (ts.isPropertyAccessExpression(node) && isThis(node.expression)) {
+      const delegate = findDelegate(node, calls);
+      if (delegate === null) noteField(node, fields);
+      else delegates.push(delegate);
+    }
     const isInvocation = ts.isCallExpression(node) || ts.isNewExpression(node);
     if (isInvocation ? !isHarmless(node) : ts.isTaggedTemplateExpression(node) || changesOthers(node, fn))
       effects.push(node);
@@ -175,6 +212,16 @@ function isOwnValue(node: ts.Expression, fn: FunctionNode): boolean {
   if (variable === null || !ts.isVariableDeclaration(variable) || !isInside(variable, fn)) return false;
   const value = variable.initializer && unwrap(variable.initializer);
   return value !== undefined && (ts.isObjectLiteralExpression(value) || ts.isArrayLiteralExpression(value));
+}
+
+function findDelegate(field: ts.PropertyAccessExpression, calls: readonly ResolvedCall[]): Delegate | null {
+  const call = field.parent.parent;
+  if (!ts.isCallExpression(call) || receiverOf(call) !== field || logCall.test(call.expression.getText())) return null;
+  const resolved = calls.find(({ span }) => span.end === call.end && span.start === call.getStart())?.callee;
+  const [callee, other] = resolved?.kind === 'project' ? resolved.functions : [];
+  return callee === undefined || other !== undefined
+    ? null
+    : { field: field.name.text, name: calledName(call), callee };
 }
 
 function noteField(node: ts.PropertyAccessExpression, fields: Conduct['fields']): void {

@@ -49,7 +49,11 @@ export function notProved(reason: string, remedy?: string, rule: ProofRuleId = '
 
 export function judge(calls: Calls, surroundings: Surroundings): Judgement {
   const { off, on } = calls;
-  if (off.length + on.length === 0) return { ...notProved(''), summary: 'not reached by this command' };
+  if (off.length + on.length === 0)
+    return notProved(
+      'its scope was not entered: no test calls it, or each call takes another path',
+      "Add a test that gets as far as the handler's 'withOutbox'.",
+    );
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
     return notProved('the command sets OUTBOX_SCOPES itself', 'Remove that variable from it.', 'command-unreliable');
   return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings);

@@ -25,6 +25,8 @@ export interface TraceRecord {
   readonly outsideCalls: readonly TracedCall[] | null;
   /** Calls of stubs that stand before a `capture` or a write. Null if the process lacks the preload, and missing for PHP. */
   readonly stubs?: readonly TracedStub[] | null;
+  /** For Node: whether the process has joined any pool. */
+  readonly isJoined?: boolean;
   /** For PHP: whether the entity manager has connected to a database. */
   readonly isConnected?: boolean;
   /** The longest that its transaction was open. Null if it began none. */

@@ -6,7 +6,7 @@ import { groupBy } from '../core/group.js';
 import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
 import { callsIn, enclosingClass, findCall, unwrap } from '../editing/ast.js';
-import { calledName, isCapture, nodeOf, readConduct, type OtherEffect } from './effects.js';
+import { calledName, findMadeClients, isCapture, nodeOf, readConduct, type OtherEffect } from './effects.js';
 import type { Target } from './match.js';
 
 /** What `packages/preload` reads of such a function. */
@@ -23,6 +23,10 @@ export interface Wrapper {
   /** Null if nothing in it keeps it from running after its stub. */
   readonly effect: OtherEffect | null;
   readonly fields: Readonly<Record<string, 'client' | 'logger' | 'other'>>;
+  /** The methods that it calls on fields, where the real method can take the place of the field. */
+  readonly delegates: readonly (Pick<Wrapper, 'name' | 'className' | 'file'> & { readonly field: string })[];
+  /** Its code that makes a client, if that is its only effect. With stand-ins for these, it can run. */
+  readonly madeClients: readonly { readonly start: number; readonly text: string }[];
   /** The read-only fields of its class that are a literal. */
   readonly constants: Readonly<Record<string, string | number>>;
   readonly calls: readonly WrapperCall[];
@@ -67,14 +71,23 @@ export function findWrappers(
       )
       .map(calledName)
       .filter((name) => name !== '');
-    const { effect, fields } = readConduct(analysis, first.callee);
+    const conduct = readConduct(analysis, first.callee);
+    const clients = conduct.effect === null ? [] : findMadeClients(fn);
+    const { effect, fields, delegates } = clients.length === 0 ? conduct : readConduct(analysis, first.callee, clients);
     const wrapper = {
       name: nameOf(analysis, first),
       className: first.callee.className,
       file: path.resolve(root, first.callee.file),
       marks: [...new Set(marks)],
       publishes: group.some(publishes),
-      effect,
+      effect: effect ?? conduct.effect,
+      madeClients: effect === null ? clients.map((each) => ({ start: each.getStart(), text: each.getText() })) : [],
+      delegates: delegates.map(({ field, name, callee: { className, file } }) => ({
+        field,
+        name,
+        className,
+        file: path.resolve(root, file),
+      })),
       fields: Object.fromEntries(fields),
       constants: Object.fromEntries(enclosingClass(fn)?.members.flatMap(readConstant) ?? []),
       calls: group.flatMap((edge) => locateCall(analysis, edge, root)),

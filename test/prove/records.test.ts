@@ -3,6 +3,7 @@ import ts from 'typescript';
 import { expect, it } from 'vitest';
 import { findCause } from '../../src/prove/causes.js';
 import { compareCalls, withoutOwnStatements } from '../../src/prove/compare.js';
+import { findErrorLines } from '../../src/prove/error-lines.js';
 import { matchRecord } from '../../src/prove/match.js';
 import { readTrace } from '../../src/prove/read-trace.js';
 import { runCommand } from '../../src/workspace/run-command.js';
@@ -38,6 +39,15 @@ it.each([
 ])('gives the cause and the remedy for a call with %j', (fields, text) => {
   const { reason, remedy } = findCause([{ ...call(), ...fields }], () => '');
   expect(`${reason}: ${remedy}`).toMatch(text);
+});
+
+it("shows a run's first failure, not its log or the stacks at its end", () => {
+  const failure = ['FAIL a.spec.ts', '  src/outbox/a.ts:1:4 - error TS7031: no type', '    at load (a.ts:1:1)'];
+  const frames = Array(30).fill('    at run (node_modules/jest/run.js:1:1)');
+  const output = ['Error: only logged', `\u001b[31m${failure[0]}\u001b[0m`, '', ...failure.slice(1), ...frames];
+  expect(findErrorLines(output)).toEqual(failure);
+  expect(findErrorLines(['starting', 'TypeError: x', ...frames])).toEqual(['TypeError: x', frames[0]]);
+  expect(findErrorLines(['no luck'])).toEqual(['no luck']);
 });
 
 it('leaves out the writes to the outbox and the inbox, and no others', () => {

@@ -17,6 +17,7 @@ const sends = {
   scrap: 'this.notifier.report(id)',
   ship: 'enqueue(id)',
   restock: "this.queue.add('restocked', { id })",
+  recall: 'this.mailer.warn(id)',
 };
 
 const method = ([name, send]) => `  async ${name}(id: string) {
@@ -55,12 +56,35 @@ export class Notifier {
   }
 }
 `,
+  'src/mailer.ts': `import { Notifier } from './notifier';
+export class Mailer {
+  constructor(private readonly notifier: Notifier) {}
+  async warn(id: string) {
+    await this.notifier.announce(id);
+  }
+}
+`,
+  'src/purge.js': `const { Queue } = require('bullmq');
+const { pool } = require('./db');
+function open() {
+  require('fs').appendFileSync('reports', 'connected');
+  return new Queue('purges');
+}
+exports.queuePurge = async function queuePurge(id) {
+  await open().add('purged', { id });
+};
+exports.purge = async function purge(id) {
+  await pool.query('INSERT INTO items (id) VALUES ($1)', [id]);
+  await exports.queuePurge(id);
+};
+`,
   'src/depot.ts': `import type { Queue } from 'bullmq';
 import { pool } from './db';
 import { enqueue, queue } from './jobs';
+import { Mailer } from './mailer';
 import { Notifier } from './notifier';
 export class Depot {
-  constructor(private readonly notifier: Notifier, private readonly queue: Queue) {}
+  constructor(private readonly notifier: Notifier, private readonly queue: Queue, private readonly mailer?: Mailer) {}
   async save(id: string) {
     await pool.query('INSERT INTO items (id) VALUES ($1)', [id]);
   }
@@ -105,12 +129,12 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
     database = await createDatabase('postgresql', postgres.url);
     await outboxify(['init'], { cwd });
     await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
-    for (const name of Object.keys(sends))
-      expect(await outboxify(['rewrite', `Depot.${name}`, '--to=dual-publish', '--write'], { cwd })).toMatchObject({
+    for (const name of [...Object.keys(sends).map((each) => `Depot.${each}`), 'purge'])
+      expect(await outboxify(['rewrite', name, '--to=dual-publish', '--write'], { cwd })).toMatchObject({
         code: 0,
       });
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
-    const contents = "export * from './src/depot'; export * from './src/notifier'; export * from './src/jobs';";
+    const contents = ['depot', 'notifier', 'jobs', 'mailer'].map((name) => `export * from './src/${name}';`).join('');
     const options = { bundle: true, platform: 'node', packages: 'external', sourcemap: true };
     buildSync({ ...options, absWorkingDir: cwd, stdin: { contents, resolveDir: cwd }, outfile: 'dist/main.js' });
   });
@@ -131,7 +155,8 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
     });
     expect(stderr, stderr).toMatch(/Scopes on: .*exit code 0/);
     expect(readFileSync(path.join(cwd, 'reports'), 'utf8')).toBe('');
-    return Object.fromEntries(JSON.parse(stdout).handlers.map(({ name, summary }) => [name.split('.')[1], summary]));
+    const entered = JSON.parse(stdout).handlers.filter(({ summary }) => !summary.includes('was not entered'));
+    return Object.fromEntries(entered.map(({ name, summary }) => [name.split('.').at(-1), summary]));
   }
 
   const withSinon = (steps) => `const sinon = require(${JSON.stringify(sinon)}), assert = require('assert');
@@ -167,6 +192,41 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
     expect(await prove('sinon.js', withSinon(steps), ['--enable-source-maps', 'sinon.js'])).toMatchObject({
       receive: expect.stringMatching(/^not proved: .*makes the tests fail/),
       restock: "not proved: a test stubs 'save' (sinon.js:8), which makes its write",
+    });
+  });
+
+  it("takes the hand-made providers of Nest's testing module for stubs", async () => {
+    const steps = `const { Test } = require('@nestjs/testing'), { Mailer } = require('./dist/main'), calls = [];
+      class Fake { async announce() { calls.push('announce'); } report() { calls.push('report'); } }
+      const module = await Test.createTestingModule({ providers: [Notifier, { provide: Mailer, useValue: { warn() {} } }] })
+        .overrideProvider(Notifier).useClass(Fake).compile();
+      const faked = new Depot(module.get(Notifier), null, module.get(Mailer));
+      for (const name of ['receive', 'scrap', 'recall']) await faked[name](id());
+      assert.deepEqual(calls, ['announce', 'report']);`;
+    expect(await prove('nest.js', withSinon(steps))).toEqual({
+      receive: expect.stringContaining("1 outbox row deliverable; the real 'announce' ran after its stub (nest.js:6)"),
+      scrap: expect.stringMatching(/^not proved: a test stubs 'report' \(nest\.js:6\).*'appendFileSync\(…\)'/),
+      recall: expect.stringContaining("1 outbox row deliverable; the real 'warn' ran after its stub (nest.js:5)"),
+    });
+  });
+
+  it('runs a wrapper without making its client, but only where its source is loaded as it is', async () => {
+    const purging = (compile) =>
+      withSinon(`require.extensions['.ts'] = (module, file) =>
+          module._compile(require('esbuild').transformSync(require('fs').readFileSync(file, 'utf8'), { loader: 'ts', format: 'cjs' }).code, file);
+        const Module = require('module'), resolve = Module._resolveFilename;
+        Module._resolveFilename = (name, from, ...rest) => resolve(from?.filename.includes('node_modules') ? name : name.replace(/^(\\..*)\\.js$/, '$1'), from, ...rest);
+        const load = require.extensions['.js'];
+        require.extensions['.js'] = (module, file) =>
+          file.endsWith('purge.js') ? module._compile(${compile}(require('fs').readFileSync(file, 'utf8')), file) : load(module, file);
+        const purges = require('./src/purge');
+        sinon.stub(purges, 'queuePurge').resolves();
+        await purges.purge(id());`);
+    expect(await prove('purge.js', purging('String'))).toEqual({
+      purge: expect.stringMatching(/1 outbox row deliverable; the real 'queuePurge' ran .*taken from the route$/),
+    });
+    expect(await prove('purge.js', purging("'/* compiled */'.concat"))).toEqual({
+      purge: expect.stringMatching(/^not proved: a test stubs 'queuePurge' .* was not run because/),
     });
   });
 

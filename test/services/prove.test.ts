@@ -109,7 +109,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
         summary: 'same statements and message fields, values not compared; 2 of 2 outbox rows deliverable',
       },
       { name: 'restock', verdict: 'proved', summary: expect.stringContaining('1 of 1 outbox row deliverable') },
-      { name: 'scrap', verdict: 'not-proved', summary: 'not reached by this command' },
+      { name: 'scrap', verdict: 'not-proved', summary: expect.stringContaining('its scope was not entered') },
       { name: 'ship', verdict: 'proved', observed: { calls: 1, outsideCalls: [] } },
     ]);
     expect(passes.map(({ kind, exitCode }) => `${kind} ${exitCode}`)).toEqual(['off 0', 'on 0', 'crash 1', 'crash 0']);
@@ -184,6 +184,17 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     expect(stdout).toMatch(/restock +1 call +DIFFERS: .*(?:\n .*)*has the migration run/);
   });
 
+  it('says that the process has never joined a pool', async () => {
+    edit(
+      'src/db.js',
+      'joinPool(',
+      'process.env.PREFIX ? new Pool({ connectionString: process.env.DATABASE_URL }) : joinPool(',
+    );
+    const { stdout, stderr } = await prove('await ship(id());', 'ship');
+    expect(stdout, stderr).toMatch(/never called 'joinPool'.*\n +fix .*'joinPool'/);
+    expect(stdout).not.toMatch(/mocked|Give a test/);
+  });
+
   it('blames a command that differs from itself, until it is reset', async () => {
     const requests =
       "if (fs.existsSync('has-run')) await ship(id()); fs.writeFileSync('has-run', ''); await ship(id());";
@@ -193,14 +204,14 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
   });
 
   it.each([
-    ["await ship(id()); throw new Error('no seed');", [], 1, /fails already with scopes off[^]*no seed/],
+    ["await ship(id()); throw new Error('no seed');", [], 1, /fails already with scopes off[^]*set-up[^]*no seed/],
     [
       'pool.query = async () => ({}); await ship(id());',
       [],
       1,
       /not proved: no statement .* is mocked .*\n +fix .*joinPool/,
     ],
-    ['await ship(id());', ['scrap'], 1, /reached none of these handlers/],
+    ['await ship(id());', ['scrap'], 1, /entered no scope of these handlers/],
     ['await ship(id());', ['--reset', 'exit 3'], 2, /--reset failed \(exit code 3\)/],
     ['', ['shipp'], 2, /Did you mean 'ship'/],
   ])('proves nothing with %s %j', async (requests, args, expected, message) => {

@@ -85,6 +85,7 @@ export class Trace {
   readonly origin: Origin;
   readonly routes: readonly CapturedRoute[];
   private readonly isOff: boolean;
+  private readonly joins: { readonly isActive: boolean };
   private readonly number = (tracing.count += 1);
   private readonly chain: readonly Trace[];
   private readonly inner: Trace[] = [];
@@ -98,7 +99,8 @@ export class Trace {
   private lateSteps = 0;
   private ending: { readonly outcome: string; readonly error?: string } | null = null;
 
-  constructor(origin: Origin, routes: readonly CapturedRoute[], isOff: boolean) {
+  constructor(origin: Origin, routes: readonly CapturedRoute[], isOff: boolean, joins: { readonly isActive: boolean }) {
+    this.joins = joins;
     this.origin = origin;
     this.routes = routes;
     this.isOff = isOff;
@@ -201,6 +203,7 @@ export class Trace {
         ...this.steps,
         outsideCalls: tracing.stopWatching === null ? null : this.steps.outsideCalls,
         stubs: findPreload() === undefined ? null : this.steps.stubs,
+        isJoined: this.joins.isActive,
         transactionMs: this.transactionMs,
         earlyCommits: this.earlyCommits,
       };

@@ -246,7 +246,7 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
   const isOff = isSwitchedOff(options.events);
   const given = isOff ? { ...options, isOff } : options;
   if (!isTraceOn()) return open(given, work);
-  const trace = new Trace(options.origin ?? findOrigin(withOutbox), options.events, isOff);
+  const trace = new Trace(options.origin ?? findOrigin(withOutbox), options.events, isOff, joins);
   // Without a scope, a shared library still has to find `capture`, which records its messages.
   return trace.run(() => open(given, () => trace.attempt(openFrame()?.scope, () => runtimes.run(runtime, work))));
 }

@@ -38,6 +38,9 @@ const failures: readonly { readonly kind: PassKind; readonly rule: ProofRuleId; 
   { kind: 'on', rule: 'behaviour-differs', text: 'passes with scopes off and fails with them on' },
 ];
 
+const checkSetUp =
+  "The cause may be the set-up, not the tests: the generated files, the join and the migration are in use with scopes off too. Read the first error above. If the command also fails on the commit before 'outboxify migration', choose tests that pass.";
+
 export function findFailure(
   passes: readonly Pass[],
 ): ((typeof failures)[number] & { readonly pass: Pass }) | undefined {
@@ -101,7 +104,10 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
 /** Returns what is wrong with the run as a whole. */
 export function findCommandProblems(passes: readonly Pass[], results: readonly HandlerResult[]): readonly Problem[] {
   const failure = findFailure(passes);
-  if (failure !== undefined) return [toProblem(failure.rule, `The command ${failure.text} (${failure.pass.ending}).`)];
+  if (failure !== undefined) {
+    const problem = toProblem(failure.rule, `The command ${failure.text} (${failure.pass.ending}).`);
+    return [failure.kind === 'off' ? { ...problem, fix: checkSetUp } : problem];
+  }
   if (
     results.some(
       ({ proof, problems }) => proof.verdict === 'proved' || (proof.observed.calls > 0 && problems.some(isError)),
@@ -109,10 +115,11 @@ export function findCommandProblems(passes: readonly Pass[], results: readonly H
   )
     return [];
   const problem: Problem = { ...toProblem('not-proved', 'No handler is proved.'), severity: 'error' };
-  if (passes.some(({ records }) => records.length > 0)) return [problem];
+  if (passes.some(({ records }) => records.length > 0))
+    return [{ ...problem, fix: 'Apply the fix that is given for a handler with calls.' }];
   const fix =
-    'The command has to build and start the rewritten code, and pass OUTBOX_SCOPES and OUTBOX_TRACE on to it. A server that is running already does not get them.';
-  return [{ ...problem, message: 'The command reached none of these handlers.', fix }];
+    'If a test does get as far as one: the command has to build and start the rewritten code, and pass OUTBOX_SCOPES and OUTBOX_TRACE on to it. A server that is running already does not get them.';
+  return [{ ...problem, message: 'The command entered no scope of these handlers.', fix }];
 }
 
 export function isError({ severity }: Problem): boolean {

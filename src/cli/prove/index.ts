@@ -1,9 +1,9 @@
-import { stripVTControlCharacters } from 'node:util';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import { runtimeOutdated } from '../../plan/code-rules.js';
 import { withoutOwnStatements } from '../../prove/compare.js';
+import { findErrorLines } from '../../prove/error-lines.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';
 import { readStubbedScopes } from '../../prove/preload.js';
 import { proofRules } from '../../prove/rules.js';
@@ -131,8 +131,8 @@ async function runAnnounced(
     onPass: ({ kind, records, ending }) => out.note(`${passNames[kind]}: ${count(records.length, 'call')}, ${ending}`),
   });
   const failed = findFailure(passes)?.pass;
-  const output = failed === undefined ? '' : readLines(failed.folder, '.log').slice(-20).join('\n  ');
-  if (output !== '') out.note(`\nThe failing run ended with:\n  ${stripVTControlCharacters(output)}`);
+  const output = failed === undefined ? '' : findErrorLines(readLines(failed.folder, '.log')).join('\n  ');
+  if (output !== '') out.note(`\nFrom the output of the failing run:\n  ${output}`);
   out.note('');
   return passes;
 }
