@@ -247,6 +247,13 @@ describe('the generated code', () => {
     expect(await lint(program, pattern)).toEqual({ count: overThirty, problems: [] });
   });
 
+  // Without these checks, `bind`, `call` and `null` give `any`, which is then implicit.
+  it('compiles with noImplicitAny alone', () => {
+    const compilerOptions = { ...nestStarter, strict: false, noImplicitAny: true, exactOptionalPropertyTypes: false };
+    const orms = ['sequelize', 'knex', 'drizzle'] as const;
+    expect(problemsOf(placeEveryOrm({ name: 'implicit-any', compilerOptions, orms }))).toEqual([]);
+  });
+
   it.each([{ esm: false }, ...repetitions({ esm: true })])(
     'compiles with the run time apart, all parts and the checks: %o',
     async ({ esm }) => {

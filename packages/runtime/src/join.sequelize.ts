@@ -84,7 +84,7 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
     if (borrowed !== null) return borrowed.then((standIn) => withHooks(standIn, options));
     const trace = currentTrace();
     if (trace !== undefined) tracedCheckouts.set(options, trace);
-    return outside(() => get(options)).then((raw) => pool.watch(raw));
+    return outside(() => get(options)).then((raw: Raw) => pool.watch(raw));
   };
   manager.releaseConnection = (connection) =>
     releaseStandIn(connection, false) ? Promise.resolve() : release(connection);
@@ -98,7 +98,7 @@ function deferHooks(prototype: Transaction): void {
   const register = propertyOf(prototype, 'afterCommit') as Transaction['afterCommit'];
   prototype.afterCommit = function (this: Transaction, hook) {
     if (typeof hook !== 'function' || !isStandIn(propertyOf(this, 'connection'))) return register.call(this, hook);
-    return register.call(this, (transaction) => {
+    return register.call(this, (transaction: unknown) => {
       const run = (): unknown => hook.call(this, transaction);
       return openFrame()?.scope.quiet === undefined ? afterCommit(run) : commitSoFar().then(run);
     });

@@ -34,6 +34,8 @@ const pauses = processWide('notePauses', new Set<() => void>());
 
 /** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
 const noRequest = new AsyncResource('OutboxNotes');
+// It stays usable, and Jest no longer takes it for an open handle.
+noRequest.emitDestroy();
 
 /**
  * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a

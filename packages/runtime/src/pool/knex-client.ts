@@ -47,7 +47,7 @@ export function joinKnex(knex: unknown): void {
     },
   });
   settleBefore(target, 'destroy', pool);
-  methods.acquireConnection = () => pool.borrow() ?? outside(acquire).then((raw) => pool.watch(raw));
+  methods.acquireConnection = () => pool.borrow() ?? outside<Promise<Raw>>(acquire).then((raw) => pool.watch(raw));
   methods.releaseConnection = (connection) =>
     releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
 }

@@ -138,7 +138,7 @@ export function joinPostgresJs(sql: Sql): Sql {
   sql.reserve = () => {
     const borrowed = pool.borrow();
     if (borrowed !== null) return cancellable(borrowed);
-    const reserving = reserve();
+    const reserving: Promise<Sql> = reserve();
     return cancellable(
       reserving.then((reserved) => watched(pool.watch(reserved))),
       reserving,

@@ -11,7 +11,7 @@ export function hasOtherWork(): boolean {
   const { _getActiveHandles: getHandles } = process as { _getActiveHandles?: () => readonly ActiveHandle[] };
   // A worker of a cluster lives on its channel to the primary.
   if (getHandles === undefined || (process.connected && process.listenerCount('disconnect') > 0)) return true;
-  const handles = getHandles.call(process);
+  const handles: readonly ActiveHandle[] = getHandles.call(process);
   const ports = new Set(handles.map(({ remotePort }) => remotePort).filter((port) => port !== undefined));
   return ports.size > 1 || handles.some(({ listening }) => listening === true);
 }

@@ -16,6 +16,8 @@ const started = processWide<{ loop: RecoveryLoop | null }>('recoveryLoop', { loo
 
 /** Recovery serves all requests, so it must not run in the context of one. */
 const noRequest = new AsyncResource('OutboxRecovery');
+// It stays usable, and Jest no longer takes it for an open handle.
+noRequest.emitDestroy();
 
 /**
  * Sends, in the background, the stored messages whose send was never confirmed. It does not run in tests, or with

@@ -103,7 +103,9 @@ export class NestProviders {
   }
 
   private wrappersOf(token: Parameters<FindProvider>[0]): InstanceWrapper[] {
-    return [...this.container.getModules().values()].flatMap((module) => module.providers.get(token) ?? []);
+    return [...this.container.getModules().values()].flatMap(
+      (module): InstanceWrapper | InstanceWrapper[] => module.providers.get(token) ?? [],
+    );
   }
 
   private async start(wrapper: InstanceWrapper): Promise<void> {

@@ -163,7 +163,12 @@ export async function leaseRows(
   const isOwn = (row: ClaimedRow): boolean => taken.has(row.id) && !lost.has(aggregateOf(row));
   const spare = rows
     .filter((row) => taken.has(row.id) && !isOwn(row))
-    .map(({ id, attempts: before }) => ({ id, attempts: before, reason: null, retryInMs: 0 }));
+    .map(({ id, attempts: before }): Parameters<typeof markRowsUnsent>[1][number] => ({
+      id,
+      attempts: before,
+      reason: null,
+      retryInMs: 0,
+    }));
   await markRowsUnsent(transaction, spare, until);
   return { rows: rows.filter(isOwn), until };
 }
