@@ -8,14 +8,23 @@ const CONFIGS = [
   ...['js', 'mjs', 'cjs', 'ts'].map((extension) => `eslint.config.${extension}`),
 ];
 
+interface Neighbour {
+  readonly declaration: ts.ImportDeclaration;
+  readonly isBefore: boolean;
+}
+
 export function sortsImports(workspace: Pick<Workspace, 'read'>, file: string): boolean {
+  return isConfigured(workspace, file, /\balphabetize\b|simple-import-sort\/imports/);
+}
+
+export function groupsImports(workspace: Pick<Workspace, 'read'>, file: string): boolean {
+  return isConfigured(workspace, file, /\bimport(?:-x)?\/order\b|simple-import-sort\/imports/);
+}
+
+function isConfigured(workspace: Pick<Workspace, 'read'>, file: string, rule: RegExp): boolean {
   return foldersUp(file)
     .slice(1)
-    .some((folder) =>
-      CONFIGS.some((name) =>
-        /\balphabetize\b|simple-import-sort\/imports/.test(workspace.read(joinPath(folder, name)) ?? ''),
-      ),
-    );
+    .some((folder) => CONFIGS.some((name) => rule.test(workspace.read(joinPath(folder, name)) ?? '')));
 }
 
 /** Compares segment by segment, as the linters do. */
@@ -25,15 +34,25 @@ export function compareSpecifiers(one: string, other: string): number {
 }
 
 /** Returns the import of a module's own group, by its first segment, that it has to follow or else precede. */
-export function findNeighbour(
-  declarations: readonly ts.ImportDeclaration[],
-  module: string,
-): { readonly declaration: ts.ImportDeclaration; readonly isBefore: boolean } | null {
-  const textOf = ({ moduleSpecifier }: ts.ImportDeclaration): string => moduleSpecifier.getText().slice(1, -1);
+export function findNeighbour(declarations: readonly ts.ImportDeclaration[], module: string): Neighbour | null {
   const group = declarations.filter(
     (each) => each.importClause !== undefined && textOf(each).split('/')[0] === module.split('/')[0],
   );
   const previous = group.findLast((each) => compareSpecifiers(textOf(each), module) <= 0);
   const declaration = previous ?? group[0];
   return declaration === undefined ? null : { declaration, isBefore: previous !== undefined };
+}
+
+/** Returns the first import of a later group, if the file has the usual order: packages and aliases, parents, siblings. */
+export function findNextGroup(declarations: readonly ts.ImportDeclaration[], module: string): Neighbour | null {
+  const rankOf = (specifier: string): number => ['..', '.'].indexOf(specifier.split('/')[0] ?? '');
+  const named = declarations.filter((each) => each.importClause !== undefined);
+  const ranks = named.map((each) => rankOf(textOf(each)));
+  const isUsual = ranks.every((rank, at) => rank >= (ranks[at - 1] ?? rank));
+  const declaration = isUsual ? named[ranks.findIndex((rank) => rank > rankOf(module))] : undefined;
+  return declaration === undefined ? null : { declaration, isBefore: false };
+}
+
+function textOf({ moduleSpecifier }: ts.ImportDeclaration): string {
+  return moduleSpecifier.getText().slice(1, -1);
 }

@@ -7,8 +7,9 @@ import { importStyleOf } from './import-style.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { joinPath } from '../workspace/paths.js';
 import { overlay } from '../workspace/workspace.js';
+import { findIn, walk } from './ast.js';
 import type { EditSet, NeededImport } from './edits.js';
-import { compareSpecifiers, findNeighbour, sortsImports } from './import-order.js';
+import { compareSpecifiers, findNeighbour, findNextGroup, groupsImports, sortsImports } from './import-order.js';
 import type { Project } from './project.js';
 import { refuseEdit } from './refusal.js';
 import { moduleNames } from './scope.js';
@@ -22,8 +23,8 @@ export function finishEdits(edits: EditSet): readonly Edit[] {
 }
 
 /**
- * Makes names importable in a file: adds them to an import of the same module, or adds import statements behind the last one.
- * Names that are imported already are left alone.
+ * Makes names importable in a file: adds them to an import of the same module, or adds import statements: where the project's linter
+ * wants them, or else behind the last one. Names that are imported already are left alone.
  */
 function addImports(edits: EditSet, file: string, needed: readonly NeededImport[]): void {
   const { source, text, style } = edits.open(file);
@@ -50,6 +51,7 @@ function addImports(edits: EditSet, file: string, needed: readonly NeededImport[
   const like = last === undefined ? style : importStyle(style, last);
   const added: string[] = [];
   const isOrdered = sortsImports(edits.workspace, file);
+  const isGrouped = groupsImports(edits.workspace, file);
   const endOf = (node: ts.Node): number => ts.getTrailingCommentRanges(text, node.end)?.at(-1)?.end ?? node.end;
   for (const [module, given] of isOrdered ? [...modules].sort(([a], [b]) => compareSpecifiers(a, b)) : modules) {
     const names = isOrdered ? given.toSorted(compare) : given;
@@ -60,7 +62,9 @@ function addImports(edits: EditSet, file: string, needed: readonly NeededImport[
         takesNames(declaration),
     );
     const line = `import { ${names.join(', ')} } from ${quoted(like, module)}${like.semicolon}`;
-    const neighbour = isOrdered ? findNeighbour(declarations, module) : null;
+    const neighbour =
+      (isOrdered ? findNeighbour(declarations, module) : null) ??
+      (isGrouped ? findNextGroup(declarations, module) : null);
     if (open !== undefined) extend(edits, file, open, names);
     else if (neighbour === null) added.push(line);
     else if (neighbour.isBefore) edits.insert(file, endOf(neighbour.declaration), `${style.eol}${line}`);
@@ -146,9 +150,11 @@ function isSorted(names: readonly string[]): boolean {
 /** The specifier by which a file of the project imports another one: through an alias that the file uses already, or by a relative path. */
 export function specifierOf(project: Project, from: string, to: string, source: ts.SourceFile): string {
   const relative = relativeSpecifier(project, from, to, source);
-  // A linter that sorts imports wants a relative one in a group of its own. One from an earlier rewrite has to stay as it is.
+  // An import from an earlier rewrite is relative too, and has to stay as it is.
+  const leavesFolderByAlias = relative.startsWith('../') && !/from ['"]\.\.[/'"]/.test(source.text);
+  // A linter that sorts imports wants a relative one in a group of its own.
   const prefersAlias = !/from ['"]\.\.?\//.test(source.text) && sortsImports(project.workspace, from);
-  if (!relative.startsWith('../../') && !prefersAlias) return relative;
+  if (!relative.startsWith('../../') && !leavesFolderByAlias && !prefersAlias) return relative;
   for (const statement of source.statements) {
     if (
       !ts.isImportDeclaration(statement) ||
@@ -163,9 +169,33 @@ export function specifierOf(project: Project, from: string, to: string, source: 
     const base = file.slice(0, file.length - rest.extension.length - rest.path.length);
     if (base === '' || !to.startsWith(base)) continue;
     const candidate = used.slice(0, used.length - rest.path.length) + to.slice(base.length).replace(/\.[cm]?tsx?$/, '');
-    if (resolverWith(project, to)(candidate, from) === to) return candidate;
+    if (resolverWith(project, to)(candidate, from) === to && isLoaded(statement)) return candidate;
   }
   return relative;
+}
+
+/** The compiler drops an import that only types use, so such an import does not show that its alias works at run time. */
+function isLoaded(declaration: ts.ImportDeclaration): boolean {
+  const clause = declaration.importClause;
+  if (clause === undefined || clause.isTypeOnly) return clause === undefined;
+  const names = new Set<string>();
+  walk(clause, (node) => void (ts.isIdentifier(node) && names.add(node.text)));
+  const isUse = (node: ts.Node): boolean =>
+    ts.isIdentifier(node) &&
+    names.has(node.text) &&
+    ts.findAncestor(node, ts.isImportDeclaration) === undefined &&
+    (ts.findAncestor(node, ts.isPartOfTypeNode) === undefined || isInjected(node.parent.parent));
+  return findIn(declaration.getSourceFile(), isUse) !== undefined;
+}
+
+/** The class of such a parameter is loaded for the decorator's metadata. */
+function isInjected(node: ts.Node): boolean {
+  return (
+    ts.isParameter(node) &&
+    ts.isConstructorDeclaration(node.parent) &&
+    ts.getDecorators(node) === undefined &&
+    ts.getDecorators(node.parent.parent) !== undefined
+  );
 }
 
 /** Returns a resolver that also finds a file which the rewrite is about to create. */
