@@ -2,6 +2,8 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { ts } from '../core/typescript.js';
 
+const MISSING_MODULE = 2307;
+
 /**
  * Returns the files, among these texts, that the project's installed TypeScript compiles without an error. Returns none if
  * the project has no compiler, or the same version as outboxify. Paths are absolute.
@@ -12,13 +14,40 @@ export function acceptedByOwnCompiler(
   files: readonly string[],
 ): readonly string[] {
   const own = files.length === 0 ? null : loadCompiler(tsconfig);
-  if (own === null || own.version === ts.version) return [];
+  const errors = own === null || own.version === ts.version ? null : compile(own, tsconfig, { texts, files });
+  return files.filter((file) => errors?.get(file)?.length === 0);
+}
+
+/**
+ * Returns what the project's installed TypeScript has against these texts, as `file:line message`. Returns nothing while an
+ * import is missing, because a package may still have to be installed or built.
+ */
+export function errorsOfOwnCompiler(
+  root: string,
+  tsconfig: string,
+  texts: ReadonlyMap<string, string>,
+): readonly string[] {
+  const own = loadCompiler(tsconfig);
+  if (own === null) return [];
+  const errors = [...(compile(own, tsconfig, { texts, files: [...texts.keys()] })?.values() ?? [])].flat();
+  if (errors.some(({ code }) => code === MISSING_MODULE)) return [];
+  return errors.map(({ file, start = 0, messageText }) => {
+    const line = (file?.getLineAndCharacterOfPosition(start).line ?? 0) + 1;
+    return `${path.relative(root, file?.fileName ?? tsconfig)}:${line} ${own.flattenDiagnosticMessageText(messageText, ' ')}`;
+  });
+}
+
+function compile(
+  own: typeof ts,
+  tsconfig: string,
+  { texts, files }: { readonly texts: ReadonlyMap<string, string>; readonly files: readonly string[] },
+): ReadonlyMap<string, readonly ts.Diagnostic[]> | null {
   const options = own.getParsedCommandLineOfConfigFile(
     tsconfig,
     { noEmit: true, incremental: false, composite: false },
     { ...own.sys, readDirectory: () => [], onUnRecoverableConfigFileDiagnostic: () => undefined },
   )?.options;
-  if (options === undefined) return [];
+  if (options === undefined) return null;
   const readFile = (file: string): string | undefined => texts.get(path.resolve(file)) ?? own.sys.readFile(file);
   const host: ts.CompilerHost = {
     ...own.createCompilerHost(options),
@@ -33,13 +62,13 @@ export function acceptedByOwnCompiler(
     },
   };
   const program = own.createProgram({ rootNames: files, options, host });
-  return files.filter((file) => {
-    const source = program.getSourceFile(file);
-    return (
-      source !== undefined &&
-      program.getSyntacticDiagnostics(source).length + program.getSemanticDiagnostics(source).length === 0
-    );
-  });
+  return new Map(
+    files.flatMap((file) => {
+      const source = program.getSourceFile(file);
+      if (source === undefined) return [];
+      return [[file, [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]] as const];
+    }),
+  );
 }
 
 function loadCompiler(tsconfig: string): typeof ts | null {

@@ -1,9 +1,10 @@
 import path from 'node:path';
 import { ts } from '../core/typescript.js';
+import { isInFolder, isOfTests } from '../workspace/paths.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { compilerOptions, programOf } from './compiler.js';
-import { acceptedByOwnCompiler } from './own-compiler.js';
+import { acceptedByOwnCompiler, errorsOfOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
 import { runtimesByImport } from '../workspace/shared-runtimes.js';
 import { packageName } from '../workspace/runtime-package.js';
@@ -56,6 +57,18 @@ export function checkTypes(workspace: Workspace, changes: readonly Change[], ser
   if (checks[0] === undefined || checks[0] === null) return null;
   const known = checks.filter((check) => check !== null);
   return { errors: known.flatMap(({ errors }) => errors), reserved: known.flatMap(({ reserved }) => reserved) };
+}
+
+/** Returns the errors that the project's installed compiler finds in the new files of a folder. */
+export function checkNewFiles(workspace: Workspace, changes: readonly Change[], folder: string): readonly string[] {
+  const files = changes.filter(
+    ({ file, before }) => before === null && file.endsWith('.ts') && isInFolder(file, folder) && !isOfTests(file),
+  );
+  const tsconfig = findTsconfig(workspace, `${folder}/x.ts`);
+  if (files.length === 0 || tsconfig === null || !hasInstall(workspace, `${folder}/x.ts`)) return [];
+  const absolute = (file: string): string => path.resolve(workspace.root, file);
+  const texts = new Map(files.map(({ file, after }) => [absolute(file), after ?? '']));
+  return errorsOfOwnCompiler(workspace.root, absolute(tsconfig), texts);
 }
 
 /** Checks the files of one tsconfig; what they import is as the other changes make it. */

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
@@ -119,6 +120,86 @@ export async function place(order: object) {
   const specifiers = readFileSync(path.join(cwd, 'src/orders.ts'), 'utf8').match(/(?<=from ').*(?=')/g);
   expect(specifiers).toContain('@/outbox');
   expect(specifiers).toEqual(specifiers.toSorted());
+});
+
+test.each([
+  ['by baseUrl', ['src/db', 'src/queue', './sibling'], ['src/db', 'src/outbox', 'src/queue', './sibling']],
+  ['relative', ['../db', '../queue', './sibling'], ['../db', '../outbox', '../queue', './sibling']],
+  // An import of types is gone at run time, so it does not show that such a path resolves there.
+  ['by baseUrl for types only', ['src/types', './db', './queue'], ['src/types', '../outbox', './db', './queue']],
+])('a new import has the style and the place of the others: %s', async (_, before, after) => {
+  const lines = {
+    db: (from) => `import { db } from '${from}';`,
+    queue: (from) => `import { queue } from '${from}';`,
+    sibling: (from) => `import { sibling } from '${from}';`,
+    types: (from) => `import { Order } from '${from}';`,
+  };
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({ name: 'orders', dependencies: { knex: '3', pg: '8', bullmq: '5' } }),
+    '.eslintrc.json': JSON.stringify({ rules: { 'import/order': ['error', { alphabetize: { order: 'asc' } }] } }),
+    'tsconfig.json': JSON.stringify({ compilerOptions: { target: 'es2022', baseUrl: '.' } }),
+    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+    'src/queue.ts': "import { Queue } from 'bullmq';\nexport const queue = new Queue('mail');\n",
+    'src/types.ts': 'export interface Order {}\n',
+    'src/orders/db.ts': "export { db } from '../db';\n",
+    'src/orders/queue.ts': "export { queue } from '../queue';\n",
+    'src/orders/sibling.ts': 'export const sibling = 1;\n',
+    'src/orders/place.ts': `${before.map((from) => lines[path.basename(from)](from)).join('\n')}
+export async function place(order: Order) {
+  await db('orders').insert(order);
+  await queue.add('placed', order);
+}`,
+  });
+  await outboxify(['migration', 'outbox', '--write'], { cwd });
+  await outboxify(['rewrite', 'place', '--to', 'dual-publish', '--write'], { cwd });
+  expect(readFileSync(path.join(cwd, 'src/orders/place.ts'), 'utf8').match(/(?<=from ').*(?=')/g)).toEqual(after);
+});
+
+const withBull = {
+  'package.json': JSON.stringify({ name: 'orders', dependencies: { knex: '3', pg: '8', bull: '4' } }),
+  'src/orders.ts': `import Queue from 'bull';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+const queue = new Queue('mail');
+export async function place(order: object) {
+  await db('orders').insert(order);
+  await queue.add('placed', order);
+}`,
+};
+
+test("'scan' and 'init' call Bull by its name, and the next step commits if 'init' did", async () => {
+  const cwd = temporaryProject(withBull);
+  const git = (...args) => execFileSync('git', args, { cwd });
+  git('init', '-q');
+  git('config', 'user.name', 'owner');
+  git('config', 'user.email', 'owner@example.com');
+  git('add', '.');
+  git('commit', '-qm', 'start');
+  expect.soft((await outboxify(['scan'], { cwd })).stdout).toContain(' · bull · ');
+  const { stdout } = await outboxify(['init', '--commit'], { cwd });
+  expect.soft(stdout).toMatch(/bus +bull\n/);
+  expect.soft(stdout).toContain("Run 'outboxify migration outbox --commit'");
+  expect(JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8')).services[0].buses).toEqual(['bullmq']);
+});
+
+test("set-up warns if the project's compiler rejects the generated code", async () => {
+  // With these typings, a promise is no `PromiseLike`.
+  const cwd = temporaryProject({
+    ...withBull,
+    'tsconfig.json': JSON.stringify({
+      compilerOptions: { target: 'es2022', module: 'commonjs', types: ['node', 'odd'] },
+    }),
+    'node_modules/@types/odd/index.d.ts': 'interface PromiseLike<T> { odd: true }\n',
+  });
+  for (const name of ['typescript', 'knex', 'pg', '@types/node']) {
+    mkdirSync(path.dirname(path.join(cwd, 'node_modules', name)), { recursive: true });
+    symlinkSync(path.resolve('node_modules', name), path.join(cwd, 'node_modules', name));
+  }
+  const { stdout } = await outboxify(['migration', 'outbox', '--write', '--format', 'json'], { cwd });
+  expect(JSON.parse(stdout).reasons).toContainEqual({
+    code: 'type-errors',
+    message: expect.stringMatching(/rejects the generated code: src\/outbox\/\S+\.ts:\d+ /),
+  });
 });
 
 test("set-up exempts its files from Oxlint, and keeps its test out of a nested package's folder", async () => {

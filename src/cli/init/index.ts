@@ -22,6 +22,7 @@ import { createUi, type Ui } from '../ui.js';
 import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
+import { busName } from '../../workspace/bus-names.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { nextFirstStep } from '../first-steps.js';
@@ -87,7 +88,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     out.print(JSON.stringify({ file, config, unresolved, guesses }, null, 2));
     return exitCode.ok;
   }
-  printServices(services, { out, file, stacks, guesses });
+  printServices(workspace, services, { out, file, stacks, guesses });
   for (const service of services)
     for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
       out.note(note);
@@ -96,11 +97,17 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     out.note(`'${name}' keeps the package, because its generated code imports it.`);
   suggestWrappers(unresolved, { out, file });
   const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true });
-  out.print(
+  const step =
     next ??
-      "Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox --write'.",
-  );
+    "Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox --write'.";
+  out.print(step.replace(" --write'", ` ${savingFlag(options)}'`));
   return exitCode.ok;
+}
+
+function savingFlag({ pr, branch, commit }: InitOptions): string {
+  if (pr === true) return '--pr';
+  if (branch !== undefined) return '--branch';
+  return commit === true ? '--commit' : '--write';
 }
 
 /** A linked checkout gives no `$schema`, because its path would hold on one machine only. An earlier value is kept. */
@@ -136,6 +143,7 @@ function assertManifest(workspace: Workspace): void {
 }
 
 function printServices(
+  workspace: Workspace,
   services: readonly ServiceConfig[],
   {
     out,
@@ -147,7 +155,7 @@ function printServices(
   const { style } = out;
   for (const service of services) {
     out.print(`${style.bold(service.name)}  ${style.dim(service.root)}`);
-    for (const [label, value] of facts(service)) {
+    for (const [label, value] of facts(workspace, service)) {
       const guess = guesses.find(({ service: name, field }) => name === service.name && field === label);
       const note = guess === undefined ? '' : style.yellow(`  (guessed: ${printable(guess.reason)})`);
       out.print(`  ${label.padEnd(12)}${value ?? style.yellow('not found')}${note}`);
@@ -173,10 +181,13 @@ function suggestWrappers(
     out.print(`  ${printable(`${call.file}:${call.line}`)}  ${printable(call.text)}`);
 }
 
-function facts(service: ServiceConfig): readonly (readonly [label: string, value: string | null])[] {
+function facts(
+  workspace: Workspace,
+  service: ServiceConfig,
+): readonly (readonly [label: string, value: string | null])[] {
   return [
     ['ORM', service.orm],
-    ['bus', service.buses.join(', ') || null],
+    ['bus', service.buses.map((bus) => busName(workspace, bus)).join(', ') || null],
     ['database', service.database],
     // MongoDB needs none.
     ...(service.database === 'mongodb' ? [] : [['migrations', service.migrations?.directory ?? null] as const]),

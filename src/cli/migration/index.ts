@@ -6,6 +6,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isAsRecorded } from '../../editing/same-code.js';
+import { checkNewFiles } from '../../editing/types-check.js';
 import { withConnection } from '../../check/schema/connection.js';
 import { introspect } from '../../check/schema/introspect.js';
 import type { TableRole } from '../../sql/tables.js';
@@ -138,6 +139,11 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     options.write === true && code.generated !== null
       ? [writeGenerated(context.workspace, service, code.generated)]
       : [];
+  // The compiler reads its options from the disk, where a change of them is not yet.
+  const typeErrors =
+    options.write === true && refusals.length === 0 && compiler.changes.length === 0
+      ? findTypeErrors(context, service, code.changes)
+      : [];
   const outcome: ChangeOutcome =
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
@@ -156,13 +162,14 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
                 isNew: !plan.isThere,
                 howToMigrate: plan.howToMigrate,
                 edits: (quote) => describeEdits(plan, service, quote),
-                notes: compiler.followUps.map(({ message }) => message),
+                notes: [...typeErrors, ...compiler.followUps].map(({ message }) => message),
                 runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
               }),
               [...plan.followUps, ...tenants.followUps, ...symfony.followUps],
             ),
           )),
           reasons: [
+            ...typeErrors,
             ...compiler.followUps,
             ...plan.followUps,
             ...tenants.followUps,
@@ -185,6 +192,18 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   });
   const hasConflict = outcome.reasons.some((reason) => reason.code === 'conflict');
   return outcome.outcome === 'refused' || hasConflict ? exitCode.findings : exitCode.ok;
+}
+
+function findTypeErrors(
+  { workspace }: CommandContext,
+  { outbox }: ServiceConfig,
+  changes: readonly Change[],
+): Reason[] {
+  const [first, ...more] = checkNewFiles(workspace, changes, outbox);
+  if (first === undefined) return [];
+  const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
+  const message = `Your TypeScript rejects the generated code: ${first.replace(/\.$/, '')}${others}. Please report that, with your tsconfig.json.`;
+  return [{ code: 'type-errors', message }];
 }
 
 /** With a test of the code, for the user's own database; one that is there stays. */

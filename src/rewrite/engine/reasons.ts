@@ -140,7 +140,8 @@ export const refusalReasons = {
   'syntax-error': 'The file has a syntax error, or the result would have one.',
   'call-lost': 'The rewritten code would lack a call that the code makes today.',
   'file-encoding': 'A character outside ASCII would be copied between a Latin-1 file and a UTF-8 file.',
-  'type-errors': 'The result would have type errors that were not there before.',
+  'type-errors':
+    'The result would have type errors that were not there before. From `migration`, it is a warning: your compiler rejects the generated code.',
   'still-used': 'Another rewrite uses an import, a property, a parameter or a route that the undo would take away.',
   'scan-differs':
     'A scan of the result does not show the expected stage, or shows a change to another handler or subscriber.',
