@@ -70,9 +70,12 @@ function standIn() {
   return client;
 }
 
+/** The real modules that are being loaded for a replay. The handler itself would not wait for them. */
+const loads = new Set();
+
 /** @type {(global: object) => void} Jest gives each test file a global object of its own. */
 function attach(global) {
-  global[Symbol.for('outboxify.preload.v1')] = { adapt, standIn };
+  global[Symbol.for('outboxify.preload.v1')] = { adapt, standIn, isLoading: () => loads.size > 0 };
 }
 
-module.exports = { attach, isMock, standIns, stubCalls };
+module.exports = { attach, isMock, loads, standIns, stubCalls };

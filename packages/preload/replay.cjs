@@ -5,7 +5,7 @@ const { appendFileSync } = require('fs');
 const { clearTimeout: cancel, setTimeout: schedule } = require('timers');
 const { fileURLToPath } = require('url');
 const { findByCall, findByText, folder, isCompiledFrom, plan } = require('./plan.cjs');
-const { standIns, stubCalls } = require('./publish.cjs');
+const { loads, standIns, stubCalls } = require('./publish.cjs');
 
 /**
  * @typedef {import('./plan.cjs').Wrapper} Wrapper
@@ -186,7 +186,9 @@ function callReal({ stub, wrapper, self, args }) {
     return Reflect.apply(owner[wrapper.name], isReal ? self : standInFor(owner, wrapper, runner), args);
   };
   const loaded = runner.loadActual(wrapper.file, wrapper.className);
-  return isThenable(loaded) ? loaded.then(callIn) : callIn(loaded);
+  if (!isThenable(loaded)) return callIn(loaded);
+  loads.add(loaded);
+  return loaded.finally(() => loads.delete(loaded)).then(callIn);
 }
 
 /** Returns the module, exported object, class or prototype that has a wrapper. */

@@ -56,6 +56,8 @@ export const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
 interface Preload {
   /** Returns a publish with the client and the send that it is to use, and fields for its messages in the trace. */
   adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
+  /** True while it loads the real module behind a mock, which is no wait of the handler. */
+  isLoading(): boolean;
 }
 
 export function findPreload(): Preload | undefined {

@@ -1,4 +1,5 @@
 import { clearTimeout, setTimeout } from 'timers';
+import { findPreload } from '../scope-trace.js';
 import { outside } from '../scope.js';
 import { limits } from './pool.js';
 
@@ -29,7 +30,8 @@ export class Backstop {
   }
 
   private tick(): void {
-    this.timer = (this.ticksLeft -= 1) > 0 ? setTimeout(() => this.tick(), 1) : null;
+    if (findPreload()?.isLoading() !== true) this.ticksLeft -= 1;
+    this.timer = this.ticksLeft > 0 ? setTimeout(() => this.tick(), 1) : null;
     if (this.timer === null) this.onIdle();
   }
 }
