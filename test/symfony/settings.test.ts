@@ -318,6 +318,29 @@ describe('problems', () => {
     expect(JSON.stringify(settings.problems)).not.toContain('secret');
   });
 
+  test.each([
+    ['braces in a list', 'p: [ ^/a/{x}$, b ]', '^/a/{x}$'],
+    ['a colon in a value', 'q: { a: b: c }\n  p: [x]', 'x'],
+    ['a comma too many', 'p: [x,, y]', 'x'],
+    ['lines that are not indented', "p: [ # it's [\n\tx,\ny\n]", 'x'],
+    ['a text whose lines are not indented', "p: ['x\ny']", 'x y'],
+    ['a comment without a space', "p: ['x']# y", 'x'],
+    ['a parameter without quotes', 'q: x\n  r: %q%\n  p: [%r%]', 'x'],
+    ['a value that starts with a bracket', 'q: ]x\n  p: ["%q%"]', ']x'],
+    ['a block of text beside them', "q: |\n    a: [ it's\n  p: [a{b}]", 'a{b}'],
+  ])('YAML that only Symfony accepts is read: %s', (_, parameters, first) => {
+    const settings = read({ [MESSENGER]: `parameters:\n  ${parameters}\n${messenger("routing: { M: '%p%' }")}` });
+    expect([settings.problems, settings.messenger.routing.get('M')?.[0]]).toEqual([[], first]);
+  });
+
+  test('an error counts only in a section that is read', () => {
+    const broken = (section: string): SymfonySettings =>
+      read({ [MESSENGER]: `${messenger('routing: { M: a }')}${section}:\n  a: @b\n` });
+    for (const { problems, messenger: settings } of ['twig', 'when@dev'].map(broken))
+      expect([problems, settings.routing.get('M')]).toEqual([[], ['a']]);
+    expect(placesOf(broken('services'))).toEqual([`${MESSENGER}:3`]);
+  });
+
   test('brackets in an inline map, which only Symfony accepts, are no problem', () => {
     const settings = read({
       'config/services.yaml': "rules: [{ path: ^/a/[^/]+/b, roles: [A] }]\nservices: { A: '@b' }",

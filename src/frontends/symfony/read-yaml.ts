@@ -9,12 +9,12 @@ import {
   type ConfigValue,
   type UnknownValue,
 } from './config-value.js';
+import { toStandardYaml } from './lenient-yaml.js';
 
 /** Reads a YAML file of Symfony's configuration. A broken file is reported and says nothing. */
 export function readYamlConfig(source: ConfigSource): readonly ConfigDocument[] {
   const { file, text, report } = source;
-  const strict = parse(text);
-  const { document, lines } = strict.document.errors.length === 0 ? strict : parse(quoteBrackets(text));
+  const { document, lines } = parseLeniently(text);
   const [error] = document.errors;
   if (error !== undefined) {
     // The parser's message may quote the file, which may hold a password.
@@ -33,10 +33,27 @@ function parse(text: string): { readonly document: Document; readonly lines: Lin
   return { document: parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: false }), lines };
 }
 
-/** Unlike the standard, Symfony accepts brackets in an unquoted value of an inline map: `{ path: ^/[a-z]+ }`. */
-function quoteBrackets(text: string): string {
-  const value = /(?<=[{,] *[\w$-]+: +)[^\s'"[{!&*,}][^\n,}[]*\[[^\n,}]*?(?= *[,}])/g;
-  return text.replace(value, (plain) => `'${plain.replaceAll("'", "''")}'`);
+/** The top-level keys whose settings are read. */
+const NEEDED = /^['"]?(?:imports|parameters|services|framework|doctrine|when@prod)['"]? *:/;
+
+/** Parses by the standard; failing that as Symfony does, and then without the sections that decide nothing here. */
+function parseLeniently(text: string): ReturnType<typeof parse> {
+  const strict = parse(text);
+  if (strict.document.errors.length === 0) return strict;
+  const lenient = parse(toStandardYaml(text));
+  return lenient.document.errors.length === 0 ? lenient : parse(toStandardYaml(withoutOtherSections(text)));
+}
+
+function withoutOtherSections(text: string): string {
+  const key = /^['"]?[\w@.-]+['"]? *:/;
+  const lendsAnchor = (section: string): boolean =>
+    [...section.matchAll(/&([\w.-]+)/g)].some(([, name = '']) => text.replace(section, '').includes(`*${name}`));
+  return text
+    .split(new RegExp(`(?=${key.source})`, 'm'))
+    .map((section) =>
+      !key.test(section) || NEEDED.test(section) || lendsAnchor(section) ? section : section.replace(/.+/g, ''),
+    )
+    .join('');
 }
 
 function converter(source: ConfigSource, document: Document, lines: LineCounter): (node: unknown) => ConfigValue {
