@@ -1,4 +1,4 @@
-import { isForOutbox, type Finding } from '../core/finding.js';
+import { isStorable, type Finding } from '../core/finding.js';
 import { hasCodemod } from '../rewrite/typescript/stacks/supported.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { CommandContext } from './context.js';
@@ -10,7 +10,7 @@ export async function nextFirstStep(
   { hasConfig }: { readonly hasConfig: boolean },
 ): Promise<string | null> {
   if (findings.length === 0) return null;
-  const legacy = findings.filter((finding) => finding.stage === 'legacy' && isForOutbox(finding));
+  const legacy = findings.filter((finding) => finding.stage === 'legacy' && isStorable(finding));
   if (legacy.length === 0) return "Next: see what is left to do. Run 'outboxify status'.";
   const rewritable = legacy.filter(hasCodemod);
   if (rewritable.length === 0) return "Next: write a checklist of the changes to make by hand. Run 'outboxify plan'.";

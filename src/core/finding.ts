@@ -284,6 +284,19 @@ export function isForOutbox({ publish, confidence }: Pick<Finding, 'publish' | '
   return publish.transport !== 'in-process' && confidence !== 'low';
 }
 
+/** The `bus` of a message that Symfony's Mailer or Notifier dispatches for its caller. */
+export const MAILER = 'mailer';
+export const NOTIFIER = 'notifier';
+
+export function isMail({ bus }: { readonly bus: string }): boolean {
+  return bus === MAILER || bus === NOTIFIER;
+}
+
+/** Whether a rewrite can store the finding's message. A mail is a dual write too, but has no part in its handler's rewrite or stage. */
+export function isStorable(finding: Pick<Finding, 'publish' | 'confidence'>): boolean {
+  return isForOutbox(finding) && !isMail(finding.publish);
+}
+
 /** Returns a finding that is for the outbox: the given one, or the one in which a listener passes its event to a broker. */
 export function brokerFindingOf(all: readonly Finding[], finding: Finding): Finding | undefined {
   if (isForOutbox(finding)) return finding;

@@ -30,3 +30,9 @@ export function shortName(name: string): string {
 
 /** The operation of the write that API Platform makes before or after it calls a listener. */
 export const API_PLATFORM_WRITE = "API Platform's flush";
+
+/** The message in which Symfony's Mailer dispatches a mail. */
+export const SEND_EMAIL_MESSAGE = 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage';
+
+/** A message of this interface brings its own stamps, which may name its transport. */
+export const DEFAULT_STAMPS_PROVIDER = 'Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface';

@@ -9,6 +9,7 @@ export interface SymfonySettings {
   /** Files that could not be read, with the line. What they configure is unknown. */
   readonly problems: readonly SkippedFile[];
   readonly messenger: MessengerSettings;
+  readonly mail: MailSettings;
   /** By service id. Classes that only a `resource:` registers are not listed. */
   readonly services: ReadonlyMap<string, ServiceDefinition>;
   /** Service ids by alias. A key may name an argument: `Symfony\Component\Messenger\MessageBusInterface $eventBus`. */
@@ -40,6 +41,13 @@ export interface MessengerSettings {
   readonly transports: ReadonlyMap<string, MessengerTransport>;
   /** Transport names by class, interface, namespace wildcard (`App\Message\*`) or `*`. */
   readonly routing: ReadonlyMap<string, readonly string[]>;
+}
+
+export interface MailSettings {
+  /** The `message_bus` of `mailer` and of `notifier`, where one is set. False: it sends at once. */
+  readonly buses: ReadonlyMap<string, string | false>;
+  /** The channels that the notifier's `channel_policy` names, such as `chat/slack`. */
+  readonly channels: readonly string[];
 }
 
 export interface MessengerTransport {

@@ -2,6 +2,8 @@ import type { ServiceConfig } from '../core/config.js';
 import {
   findEventName,
   isForOutbox,
+  isMail,
+  isStorable,
   type Entry,
   type Finding,
   type FindingKind,
@@ -52,11 +54,27 @@ export interface HandlerState {
 /** Every handler with a dual write or an outbox, most painful first. The order does not depend on the stage, so that a plan keeps its order. */
 export function handlersOf(result: ScanResult, services: readonly ServiceConfig[]): readonly HandlerState[] {
   const groups = new Map<string, Group>();
-  for (const finding of result.findings.filter(isForOutbox)) groupOf(groups, finding.handler).findings.push(finding);
+  for (const finding of result.findings.filter(isStorable)) groupOf(groups, finding.handler).findings.push(finding);
   for (const publish of result.safe) {
     if (publish.reason === 'outbox-store' && publish.handler !== null)
       groupOf(groups, publish.handler).stores.push(publish);
   }
+  return toStates(groups, result, services);
+}
+
+/** The handlers that queue mails, with only those findings. They have no stages to go through, but a baseline counts them. */
+export function mailHandlersOf(result: ScanResult, services: readonly ServiceConfig[]): readonly HandlerState[] {
+  const groups = new Map<string, Group>();
+  for (const finding of result.findings.filter((each) => isForOutbox(each) && isMail(each.publish)))
+    groupOf(groups, finding.handler).findings.push(finding);
+  return toStates(groups, result, services);
+}
+
+function toStates(
+  groups: ReadonlyMap<string, Group>,
+  result: ScanResult,
+  services: readonly ServiceConfig[],
+): readonly HandlerState[] {
   const all = [...groups.values()];
   const named = all.map(({ handler }) => handler);
   return all.map((group) => toState(group, { result, services, named })).sort(byPain);

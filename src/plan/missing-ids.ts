@@ -1,5 +1,5 @@
 /** Messages that reach a subscriber without an event id. Its inbox takes each of them for a first delivery. */
-import { isForOutbox, type Finding, type Subscriber } from '../core/finding.js';
+import { isMail, isStorable, type Finding, type Subscriber } from '../core/finding.js';
 import type { Reason } from '../core/outcome.js';
 import type { Place, Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
@@ -87,9 +87,9 @@ function findInJavaScript(
       .map((subscriber) => ({ subscriber, file, line, destination, cause: 'no-room', isStored: stage !== 'legacy' }));
   };
   return [
-    ...result.findings.filter(isForOutbox).flatMap(ofFinding),
+    ...result.findings.filter(isStorable).flatMap(ofFinding),
     ...result.safe
-      .filter(({ reason }) => reason === 'no-write')
+      .filter((each) => each.reason === 'no-write' && !isMail(each))
       .flatMap((each) => withoutId(each, each.handler?.span ?? each.span, 'no-write')),
   ];
 }

@@ -1,6 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
-import { brokerFindingOf, type Finding, type Subscriber } from '../core/finding.js';
+import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
 import type { CodemodResult, Protection, Question, Reason } from '../core/outcome.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
@@ -250,7 +250,7 @@ export interface RewritePreview {
 }
 
 export function previewRewrite(input: RewriteInput, finding: Finding, wishes: RewriteWishes = {}): RewritePreview {
-  const subject = brokerFindingOf(input.analysis.result.findings, finding);
+  const subject = isMail(finding.publish) ? undefined : brokerFindingOf(input.analysis.result.findings, finding);
   const findings: HandlerFindings | null =
     subject === undefined ? [finding] : findingsOfHandler(input.analysis, subject);
   if (findings === null) return { possible: false, reasons: [], patch: '' };

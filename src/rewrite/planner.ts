@@ -12,7 +12,7 @@ import { runsInScope } from './typescript/undo/other-scopes.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
 import {
-  isForOutbox,
+  isStorable,
   OUTBOX,
   type Finding,
   type Subscriber,
@@ -51,7 +51,7 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
   const all = analysis.result.findings.filter(
     (other) => other.handler.file === handler.file && other.handler.span.start === handler.span.start,
   );
-  const leaving = all.filter(isForOutbox);
+  const leaving = all.filter(isStorable);
   const [first, ...rest] = leaving.length > 0 ? leaving : all;
   return first === undefined ? null : [first, ...rest];
 }

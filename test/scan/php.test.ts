@@ -183,3 +183,53 @@ it.each([
     expect(findings.map((each) => each.kind)).toEqual([kind]);
   },
 );
+
+describe('what Symfony dispatches itself', () => {
+  const [MAILER, NOTIFIER] = ['Symfony\\Component\\Mailer', 'Symfony\\Component\\Notifier'];
+  const [EMAIL, CHAT] = [`${MAILER}\\Messenger\\SendEmailMessage`, `${NOTIFIER}\\Message\\ChatMessage`];
+  const [mailer, notifier] = [`${MAILER}\\MailerInterface`, `${NOTIFIER}\\NotifierInterface`];
+  const note = (channels: string): string =>
+    `(new \\${NOTIFIER}\\Notification\\Notification('a', [${channels}]))->content('b')`;
+  const MAIL = ['mailer SendEmailMessage'];
+
+  // prettier-ignore
+  it.each([
+    ['a mail routed by class', mailer, EMAIL, '', '$it', MAIL],
+    ['a mail routed by a wildcard', mailer, '*', '', '$it', MAIL],
+    ['a mail without a route', mailer, CHAT, '', '$it', []],
+    ['a mailer without a bus', mailer, EMAIL, '    mailer: { message_bus: false }', '$it', []],
+    ['a mailer without a bus in tests', mailer, EMAIL, 'when@test: { framework: { mailer: { message_bus: false } } }', '$it', MAIL],
+    ["a mailer's transport", `${MAILER}\\Transport\\TransportInterface`, '*', '', '$it', []],
+    ["Sylius's sender", 'Sylius\\Component\\Mailer\\Sender\\SenderInterface', EMAIL, '', '$it', MAIL],
+    ['a chat message', `${NOTIFIER}\\ChatterInterface`, CHAT, '', '$it', ['notifier ChatMessage']],
+    ['an SMS routed by interface', `${NOTIFIER}\\TexterInterface`, `${NOTIFIER}\\Message\\MessageInterface`, '', '$it', ['notifier SmsMessage']],
+    ['a notification for a routed channel', notifier, '*', '', note("'chat/slack'"), ['notifier ChatMessage']],
+    ['a notification for the browser', notifier, '*', '', note("'browser'"), []],
+    ['a notification by the policy', notifier, '*', '    notifier: { channel_policy: { high: [email] } }', note(''), ['notifier SendEmailMessage']],
+  ])('%s', (_, type, route, more, message, expected) => {
+    const { findings } = scan({
+      'config/packages/messenger.yaml': `${routing}            '${route}': crossings\n${more}\n`,
+      'src/Desk.php': desk(`$this->em->flush(); $this->radio->send(${message});`).replace('Harbour\\Radio', type),
+    });
+    expect(findings.map(({ publish }) => `${publish.bus} ${publish.destination}`)).toEqual(expected);
+  });
+});
+
+describe('a message that names its transport', () => {
+  const stamp = (name: string): string => `new \\Symfony\\Component\\Messenger\\Stamp\\TransportNamesStamp('${name}')`;
+  const provider = `class Left implements \\Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface {
+    public function getDefaultStamps(): array { return [${stamp('crossings')}]; } }`;
+
+  it.each([
+    ['in its default stamps', provider, '', 1],
+    ['and is dispatched to another one', provider, stamp('now'), 0],
+    ['in an attribute', "#[\\Symfony\\Component\\Messenger\\Attribute\\AsMessage('crossings')] class Left {}", '', 1],
+  ])('%s', (_, message, stamps, count) => {
+    const { findings } = scan({
+      'config/packages/sync.yaml': "framework: { messenger: { transports: { now: 'sync://' } } }",
+      'src/Left.php': `<?php namespace Ferry; ${message}`,
+      'src/Desk.php': desk(`$this->em->flush(); $this->bus->dispatch(new Left(), [${stamps}]);`),
+    });
+    expect(findings).toHaveLength(count);
+  });
+});

@@ -203,3 +203,28 @@ describe('inbox', () => {
     expect(shop.read('Subject')).toMatch(/function pay\(\) \{ .*storeOnly\(\s*\[OrderPaid::class\]/);
   });
 });
+
+describe('a queued mail', () => {
+  const SEND_MAIL = '$this->mailer->send($order);';
+
+  it('is refused by itself', async () => {
+    const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
+    const { reasons, changes } = await shop.rewrite('Subject.run', 'dual-publish');
+    expect([reasons.map(({ code }) => code), changes]).toEqual([['no-codemod'], []]);
+  });
+
+  it.each([`${SEND} ${SEND_MAIL}`, `${SEND_MAIL} ${SEND}`])(
+    'lets its handler go through the stages: %s',
+    async (sends) => {
+      const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
+      const before = shop.read('Subject');
+      const answers = { 'gap:src/Service/Subject.php:Subject.run': 'close' };
+      expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
+      expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
+      expect(shop.read('Subject')).toContain('storeOnly([OrderPaid::class]');
+      shop.undo('Subject.run', 'outbox-only');
+      shop.undo('Subject.run', 'dual-publish');
+      expect(shop.read('Subject')).toBe(before);
+    },
+  );
+});

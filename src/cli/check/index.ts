@@ -21,6 +21,7 @@ import {
   withoutFaults,
   type KeyedProblem,
 } from '../../plan/ratchet.js';
+import { mailHandlersOf } from '../../plan/handlers.js';
 import { count } from '../../report/figures.js';
 import { baselineFile, parseAcceptedFaults, parseBaseline, writeBaseline } from '../../workspace/baseline.js';
 import { changedSince, fileAt, hasRevision, isRepository } from '../../workspace/git.js';
@@ -103,7 +104,8 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const checked = [...codeRules, ...outboxRules].map(({ id }) => id);
   const notRead = notReadProblems(result);
   const faults = outboxProblems(analysis, context.workspace);
-  const handlers = withoutFaults(facts.handlers, faults);
+  const services = resolveServices(context.workspace, context.config);
+  const handlers = [...withoutFaults(facts.handlers, faults), ...mailHandlersOf(result, services)];
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
     return {
@@ -111,7 +113,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults(faults, parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
-        ...resolveServices(context.workspace, context.config).flatMap((each) => joinProblems(context.workspace, each)),
+        ...services.flatMap((each) => joinProblems(context.workspace, each)),
         ...findRuntimeProblems(context),
         ...notRead,
       ],

@@ -1,6 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
-import type { Finding } from '../../core/finding.js';
+import { isMail, type Finding } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
 import { handlerSubject, isFindingAt } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
@@ -177,7 +177,7 @@ function findHandler(findings: readonly Finding[], subject: string): Finding {
   ];
   for (const isMatch of matches) {
     const found = findings.filter(isMatch);
-    const [first] = found;
+    const first = found.find(({ publish }) => !isMail(publish)) ?? found[0];
     if (first === undefined) continue;
     const other = found.find(
       ({ handler }) => handler.file !== first.handler.file || handler.span.start !== first.handler.span.start,

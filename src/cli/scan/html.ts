@@ -1,4 +1,4 @@
-import { isForOutbox, type Finding } from '../../core/finding.js';
+import { isMail, isStorable, type Finding } from '../../core/finding.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { nextGates } from '../../plan/gates.js';
@@ -30,9 +30,7 @@ export async function htmlReport(scan: Scan, context: CommandContext, tool: Tool
         ...fixOf(finding, { handler, facts, verdict: rewriteOf(finding) }),
       })),
     ),
-    ...analysis.result.findings
-      .filter((finding) => !isForOutbox(finding))
-      .map((finding) => warningCard(finding, facts)),
+    ...analysis.result.findings.filter((finding) => !isStorable(finding)).map((finding) => warningCard(finding, facts)),
   ];
   const read = (file: string): string | null => context.workspace.read(file);
   return renderHtml(scan.result, { tool, overview: overviewOf(progress, mapSize), cards, read });
@@ -80,7 +78,9 @@ function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard 
   const note =
     finding.publish.transport === 'in-process'
       ? 'The event stays in the process, so an outbox cannot carry it.'
-      : 'This is a guess from the names of the packages that the handler calls.';
+      : isMail(finding.publish)
+        ? 'Symfony dispatches this message itself, so a rewrite cannot store it.'
+        : 'This is a guess from the names of the packages that the handler calls.';
   return {
     finding,
     service:
@@ -88,7 +88,7 @@ function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard 
         services.map(({ config }) => config),
         finding.handler.file,
       )?.name ?? '',
-    fix: 'warning only',
+    fix: isMail(finding.publish) ? 'by hand' : 'warning only',
     notes: [note],
     command: `${invocation} explain ${finding.id}`,
   };

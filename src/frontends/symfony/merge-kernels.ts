@@ -15,6 +15,15 @@ export function mergeKernels(
   return {
     files: unique(kernels.flatMap(({ files }) => files)),
     messenger: mergeMessenger(kernels, report),
+    mail: {
+      // A library sends at once only if it does so in every kernel.
+      buses: new Map(
+        [...firstOf(kernels.map(({ mail }) => mail.buses))].filter(
+          ([library, bus]) => bus !== false || kernels.every(({ mail }) => mail.buses.get(library) === false),
+        ),
+      ),
+      channels: unique(kernels.flatMap(({ mail }) => mail.channels)),
+    },
     services: firstOf(kernels.map(({ services }) => services)),
     aliases: firstOf(kernels.map((kernel) => kernel.aliases)),
     ambiguousAliases: new Map([...aliases].filter(([, targets]) => targets.length > 1)),

@@ -4,6 +4,7 @@ import { entriesOf, valueAt, type ConfigDocument, type ReportProblem } from './c
 import { loadConfig, type Loader } from './documents.js';
 import { readEnvironment } from './environment.js';
 import { findKernels } from './kernels.js';
+import { readMail } from './mail.js';
 import { mergeKernels, type KernelSettings } from './merge-kernels.js';
 import { readMessenger } from './messenger.js';
 import { readParameters, type Parameters } from './parameters.js';
@@ -39,6 +40,7 @@ function readKernel(loader: Loader, root: string): KernelSettings {
     ...container,
     files,
     messenger,
+    mail: readMail(documents, parameters),
     aliases: new Map([...builtIn, ...container.aliases]),
     connections: doctrineNames(documents, parameters, ['dbal', 'connections', 'default_connection']),
     entityManagers: [

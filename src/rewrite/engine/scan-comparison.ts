@@ -1,6 +1,6 @@
 /** A rewrite or an undo is written only if a new scan shows that its subject has changed, and nothing else. */
 import type { Analysis } from '../../analysis/analysis.js';
-import { bearsCopies, isForOutbox, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
+import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './proof.js';
 import { rankAmongNamesakes } from './consumer.js';
@@ -28,7 +28,7 @@ export function compareRewrite(scans: Scans, promised: Promised, others: Others)
   const { findings, stage } = promised;
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
-  const own = findingsOf(scans.after, handler).filter(isForOutbox);
+  const own = findingsOf(scans.after, handler).filter(isStorable);
   // A message for the same database is safe once it is in the transaction.
   const isStored = findings.some(({ publish }) => publish.transport !== 'same-database');
   const due = stage !== 'dual-publish' ? 0 : others === 'stay' ? findings.length : Number(isStored);
@@ -99,7 +99,7 @@ function isSame(one: Named, other: Named): boolean {
 }
 
 function findingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
-  return result.findings.filter(({ handler }) => isSame(handler, subject));
+  return result.findings.filter(({ handler, publish }) => isSame(handler, subject) && !isMail(publish));
 }
 
 function findWrongStage(findings: readonly Finding[], stage: Stage): string | null {
@@ -140,7 +140,7 @@ function findWorseHandler({ before, after }: Scans, subject: Named): string | nu
   const worse = after.result.findings.find(
     (finding) =>
       !isSame(finding.handler, subject) &&
-      isForOutbox(finding) &&
+      isStorable(finding) &&
       STAGES.indexOf(finding.stage) < (earliest.get(keyOf(finding)) ?? 1),
   );
   return worse === undefined

@@ -1,4 +1,4 @@
-import { OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
+import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { API_PLATFORM_WRITE } from '../../ir/php.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
@@ -32,6 +32,7 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
     result: guarded(() => {
+      findings.forEach(guardMail);
       if (to === 'dual-publish') findings.forEach(guardFinding);
       return plan(planFor(findings[0].handler, context), findings);
     }),
@@ -75,6 +76,18 @@ function withPlainAlternative(result: CodemodResult): CodemodResult {
     each.code === 'no-outbox' ? { ...each, message: `${each.message} ${hint}` } : each,
   );
   return { ...result, reasons };
+}
+
+function guardMail({ publish }: Finding): void {
+  if (!isMail(publish)) return;
+  const byHand =
+    publish.transport === 'same-database'
+      ? "Its transport is a table of the same database, so put the write and this call into one 'wrapInTransaction'."
+      : "Dispatch a message of your own there, send from its handler, and run this again. Or route it to a 'doctrine://' transport, and put the write and this call into one 'wrapInTransaction'.";
+  refuse(
+    'no-codemod',
+    `Symfony's ${publish.bus} builds and dispatches the message at ${publish.file}:${publish.line} itself, and a rewrite stores only what your code dispatches. ${byHand}`,
+  );
 }
 
 /** Doctrine fires these inside the transaction of a flush, or can be made to. */

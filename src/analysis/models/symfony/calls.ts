@@ -1,3 +1,4 @@
+import { DEFAULT_STAMPS_PROVIDER } from '../../../ir/php.js';
 import { dotted } from '../../../ir/visit.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import { STORE_OBJECT, STORE_METHOD } from '../../heuristics/php.js';
@@ -17,6 +18,7 @@ import { callEnvelope } from './envelopes.js';
 import { dispatchEvent } from './event-dispatcher.js';
 import { callGenerated, openQuietScope } from './generated-code.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
+import { callNotification, sendMail } from './mails.js';
 import { dispatchMessage, sendToTransport } from './messenger.js';
 import { messageClassesOf, transportsOf } from './routing.js';
 
@@ -76,6 +78,13 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
         : null;
     case 'transport':
       return call.method === 'send' ? sendToTransport(state, frame, receiver.token, call) : null;
+    case 'mailer':
+    case 'notifier':
+    case 'chatter':
+    case 'texter':
+      return sendMail(state, frame, type, call);
+    case 'notification':
+      return callNotification(receiver, call);
     case 'envelope':
       return callEnvelope(receiver, call.method, call.args);
     case 'event-dispatcher':
@@ -137,7 +146,10 @@ export function callUntyped(
 function dispatchUntyped(state: InterpreterState, frame: Frame, call: Call): Value {
   const { messenger } = settingsOf(state, frame.file);
   const isRouted = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN).some(
-    (each) => libraryTypeOf(each.name) === 'envelope' || transportsOf(state, messenger, each).length > 0,
+    (each) =>
+      libraryTypeOf(each.name) === 'envelope' ||
+      each.ancestors.has(DEFAULT_STAMPS_PROVIDER) ||
+      transportsOf(state, messenger, each).length > 0,
   );
   return isRouted ? dispatchMessage(state, frame, null, call) : dispatchEvent(state, frame, call);
 }

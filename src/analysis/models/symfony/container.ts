@@ -7,7 +7,7 @@ import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { attributeArgument, concreteClassesOf, constantText, findInstance, nameOf } from '../php/classes.js';
 import { projectOf, settingsOf } from './application.js';
-import { libraryTypeOf, libraryValue, type LibraryType } from './library-types.js';
+import { isMailSender, libraryTypeOf, libraryValue, type LibraryType } from './library-types.js';
 import { tagsOf } from './tags.js';
 
 const ATTRIBUTE = 'Symfony\\Component\\DependencyInjection\\Attribute\\';
@@ -21,6 +21,10 @@ const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
   [/^api_platform\.doctrine\.orm\./, 'api-processor'],
   [/^(?:workflow|state_machine)\./, 'workflow'],
   [/^event_dispatcher$/, 'event-dispatcher'],
+  [/^(?:mailer|mailer\.mailer|sylius\.email_sender)$/, 'mailer'],
+  [/^notifier$/, 'notifier'],
+  [/^chatter$/, 'chatter'],
+  [/^texter$/, 'texter'],
   [/^old_sound_rabbit_mq\.\w+_producer$/, 'amqplib-producer'],
 ];
 
@@ -48,7 +52,8 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
     return libraryValue('transport', { token: id.slice('messenger.transport.'.length) });
   const className = settings.services.get(id)?.className ?? id;
   const type = WELL_KNOWN.find(([pattern]) => pattern.test(id))?.[1];
-  if (type !== undefined) return libraryValue(type);
+  // A project may have a `mailer` or `notifier` of its own.
+  if (type !== undefined && (className === id || !isMailSender(type))) return libraryValue(type);
   if (libraryTypeOf(className) !== null) return external(className, className);
   const instance = findInstance(state, asker.file, className);
   // A type that is asked for as itself is left to the interpreter, which also knows its subclasses.

@@ -9,6 +9,7 @@ import { noteOwnChange, notePropertyChange } from './entities.js';
 import { entryOf, runsAtEnd } from './entries.js';
 import { construct, wrap } from './envelopes.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
+import { constructNotification } from './mails.js';
 import { classesPassedAt, notePassedClasses, watchPorts } from './port-messages.js';
 import { registerSubscribers } from './subscribers.js';
 
@@ -48,7 +49,9 @@ export function symfonyModel(project: SymfonyProject): Model {
       return type === 'controller' && name === '$container' ? libraryValue('container') : null;
     },
     construction: (_state, _frame, { kind, callee, args }) =>
-      kind === 'library' && callee.kind === 'symbol' ? construct(callee.module, args) : null,
+      kind === 'library' && callee.kind === 'symbol'
+        ? (construct(callee.module, args) ?? constructNotification(callee.module, args))
+        : null,
     inject(state, file, request) {
       if (request.kind !== 'declaration' || request.type?.kind !== 'reference') return null;
       const value = serviceValue(state, { file }, request.type.name);

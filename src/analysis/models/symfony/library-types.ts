@@ -54,6 +54,15 @@ const TYPES = {
     'Symfony\\Component\\Messenger\\Transport\\TransportInterface',
     'Symfony\\Component\\Messenger\\Transport\\Sender\\SenderInterface',
   ],
+  mailer: [
+    'Symfony\\Component\\Mailer\\MailerInterface',
+    'Sylius\\Component\\Mailer\\Sender\\SenderInterface',
+    'FOS\\UserBundle\\Mailer\\MailerInterface',
+  ],
+  notifier: ['Symfony\\Component\\Notifier\\NotifierInterface'],
+  chatter: ['Symfony\\Component\\Notifier\\ChatterInterface'],
+  texter: ['Symfony\\Component\\Notifier\\TexterInterface'],
+  notification: ['Symfony\\Component\\Notifier\\Notification\\Notification'],
   'event-dispatcher': [
     'Symfony\\Contracts\\EventDispatcher\\EventDispatcherInterface',
     'Symfony\\Component\\EventDispatcher\\EventDispatcherInterface',
@@ -98,4 +107,10 @@ export const libraryTypeOf = oncePerText(
 
 export function libraryValue(type: LibraryType, more: Parameters<typeof external>[2] = {}): ExternalValue {
   return external(TYPES[type][0], TYPES[type][0], more);
+}
+
+export type MailSender = Extract<LibraryType, 'mailer' | 'notifier' | 'chatter' | 'texter'>;
+
+export function isMailSender(type: LibraryType | null): type is MailSender {
+  return type === 'mailer' || type === 'notifier' || type === 'chatter' || type === 'texter';
 }

@@ -1,6 +1,6 @@
 import { groupBy } from '../../../core/group.js';
 import { getOrMake } from '../../../core/memo.js';
-import { shortName } from '../../../ir/php.js';
+import { DEFAULT_STAMPS_PROVIDER, shortName } from '../../../ir/php.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { Node, PublishEffect } from '../../domain/effects.js';
 import { UNKNOWN, type Value } from '../../domain/values.js';
@@ -15,7 +15,14 @@ import { deliver, pushOneOf } from './deliveries.js';
 import { NO_ROUTE, siteOf, toDispatch, toDoubt, toPublish, toTransaction, toWrite } from './effects.js';
 import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
 import { messageHandlersOf, type Listener } from './listeners.js';
-import { destinationOf, messageClassesOf, transportsOf, type Destination, type MessageClass } from './routing.js';
+import {
+  answerOf,
+  destinationOf,
+  messageClassesOf,
+  transportsOf,
+  type Destination,
+  type MessageClass,
+} from './routing.js';
 
 export const MESSENGER = 'messenger';
 
@@ -60,7 +67,8 @@ export function dispatchMessage(state: InterpreterState, frame: Frame, bus: stri
 
 function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   const { state, frame, call, settings, bus, envelope } = dispatch;
-  const arms = routedArms(dispatch);
+  const classes = messageClassesOf(state, frame.file, envelope.message);
+  const arms = routedArms(dispatch, classes);
   if (arms.every((arm) => arm.length === 0)) return [];
   const { span } = siteOf(frame, call);
   const site = { style: 'ambient', span, function: frame.home.name } as const;
@@ -71,16 +79,27 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
       ? [toTransaction(state, site, { body: routed, flushes: true })]
       : routed;
   const nodes = isHandled ? [toDispatch(state, site, body)] : body;
-  return envelope.isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
+  const isDeferred =
+    envelope.isDeferred ||
+    (classes.length > 0 && classes.every((each) => defaultsOf(dispatch, each)?.isDeferred === true));
+  return isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
+}
+
+/** Returns what the stamps of `getDefaultStamps()` say. Those of the dispatch come first. */
+function defaultsOf({ state, frame, call }: Dispatch, { value, ancestors }: MessageClass): Envelope | undefined {
+  if (!ancestors.has(DEFAULT_STAMPS_PROVIDER)) return undefined;
+  return openEnvelopes(wrap(value, [answerOf(state, frame, value, ['getDefaultStamps', call])]))[0];
 }
 
 /** Returns what happens for each class that the message may have. */
-function routedArms(dispatch: Dispatch): readonly (readonly Node[])[] {
-  const { state, frame, settings, envelope } = dispatch;
-  const classes = messageClassesOf(state, frame.file, envelope.message);
+function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): readonly (readonly Node[])[] {
+  const { state, settings, envelope } = dispatch;
   if (classes.length === 0) return [unknownMessage(dispatch)];
   const destinationsFor = (each: MessageClass): readonly Destination[] =>
-    destinationsOf(settings, envelope.transports ?? transportsOf(state, settings.messenger, each));
+    destinationsOf(
+      settings,
+      envelope.transports ?? defaultsOf(dispatch, each)?.transports ?? transportsOf(state, settings.messenger, each),
+    );
   // The classes that a declared type merely allows make one publish together.
   const groups = groupBy(classes, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
   return [...groups.values()].map((group) =>
@@ -186,4 +205,33 @@ export function sendToTransport(state: InterpreterState, frame: Frame, name: str
       }),
     );
   return UNKNOWN;
+}
+
+interface LibrarySend {
+  readonly library: string;
+  readonly bus: string;
+  /** It dispatches some of these. */
+  readonly classes: readonly MessageClass[];
+}
+
+/** Evaluates a call in which a library dispatches messages of its own. It also handles them, so only a transport matters. */
+export function sendForLibrary(
+  state: InterpreterState,
+  frame: Frame,
+  { library, bus, classes }: LibrarySend,
+  call: Call,
+): void {
+  const settings = settingsOf(state, frame.file);
+  const gap = settingsGap(state, frame.file);
+  if (gap !== undefined) frame.nodes.push({ ...toDoubt(frame, call, 'publish', gap), isTold: true });
+  const leavesBy = (some: readonly MessageClass[]): Exclude<Destination, 'sync'> | undefined =>
+    destinationsOf(
+      settings,
+      some.flatMap((each) => transportsOf(state, settings.messenger, each)),
+    ).find((each) => each !== 'sync');
+  const destination = leavesBy(classes);
+  if (destination === undefined) return;
+  const queued = classes.filter((each) => leavesBy([each]) !== undefined);
+  const envelope = { message: UNKNOWN, transports: null, isDeferred: false, event: null };
+  frame.nodes.push({ ...send({ state, frame, call, settings, bus, envelope }, queued, destination), bus: library });
 }

@@ -1,7 +1,8 @@
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import { HANDLE_TRAIT } from './calls.js';
 import { BROKER_METHODS } from './brokers.js';
-import { libraryTypeOf } from './library-types.js';
+import { isMailSender, libraryTypeOf } from './library-types.js';
+import { MAIL_METHODS } from './mails.js';
 
 /** Returns the names of the methods that can publish, in a project that names these classes. None if it has nothing to publish to. */
 export function publishingMethods(
@@ -22,6 +23,11 @@ export function publishingMethods(
     'publishWith',
     ...(imported.has(HANDLE_TRAIT) ? ['handle'] : []),
     ...(types.includes('transport') ? ['send'] : []),
+    ...(types.some(isMailSender) && applications.some(mayQueueMails) ? MAIL_METHODS : []),
     ...(hasClient ? BROKER_METHODS : []),
   ];
+}
+
+function mayQueueMails({ problems, messenger }: SymfonySettings): boolean {
+  return problems.length > 0 || [...messenger.routing.keys()].some((key) => /^(?:\*$|Symfony\\)/.test(key));
 }

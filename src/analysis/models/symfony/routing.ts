@@ -1,7 +1,11 @@
 import type { MessengerSettings } from '../../../ir/symfony-settings.js';
-import { alternatives, type Value } from '../../domain/values.js';
+import { alternatives, UNKNOWN, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
 import { classesLeftOut, instanceOf } from '../../interpreter/instances.js';
-import type { InterpreterState } from '../../interpreter/state.js';
+import { invoke } from '../../interpreter/invoke.js';
+import { memberValue } from '../../interpreter/members.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
 import {
   ancestorsByName,
   ancestorsOf,
@@ -34,6 +38,22 @@ export function messageClassesOf(state: InterpreterState, file: string, message:
       : [];
   });
   return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
+}
+
+/** Returns what a method of a message gives the library that asks it during a call. */
+export function answerOf(
+  state: InterpreterState,
+  frame: Frame,
+  message: Value,
+  [name, call]: readonly [string, Call],
+): Value {
+  let answer: Value = UNKNOWN;
+  collect(frame, () => {
+    const method = memberValue(state, frame, message, name);
+    const asked: Call = { ...call, args: [], fact: { ...call.fact, args: [], argumentNames: undefined } };
+    if (method.kind === 'function') answer = invoke(state, frame, method, asked, false).value;
+  });
+  return answer;
 }
 
 export type Destination = 'sync' | 'broker' | 'same-database';

@@ -1,4 +1,4 @@
-import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
+import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
@@ -183,7 +183,7 @@ function findingsIn({ code }: Plan, handler: Located, steps: readonly Step[]): r
   const functions = [handler, ...levels.map(({ frame }) => ({ file: frame.file, node: frame.fn }))];
   return code.context.analysis.result.findings.filter(
     (finding) =>
-      isForOutbox(finding) &&
+      isStorable(finding) &&
       functions.some(({ file, node }) => file.path === finding.handler.file && node.end === finding.handler.span.end),
   );
 }

@@ -1,5 +1,5 @@
 import type { Analysis } from '../../../analysis/analysis.js';
-import { isForOutbox, type ResolvedCall } from '../../../core/finding.js';
+import { isMail, isStorable, type ResolvedCall } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { getOrMake, oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
@@ -17,8 +17,10 @@ const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}
 /** What all previews of one scan share. */
 const sharedBy = oncePerObject((analysis: Analysis) => {
   const { findings, safe } = analysis.result;
-  const publishes = findings.filter(isForOutbox).map(({ publish }) => publish);
-  const unpaired = safe.filter(({ reason }) => reason === 'no-write' || reason === 'exclusive-branches');
+  const publishes = findings.filter(isStorable).map(({ publish }) => publish);
+  const unpaired = safe.filter(
+    (each) => !isMail(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
+  );
   const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
   return {
     calls: oncePerText(

@@ -1,6 +1,7 @@
-import type { ResolvedCall } from '../../../core/finding.js';
+import { MAILER, type ResolvedCall } from '../../../core/finding.js';
 import { classNameOf } from '../../../frontends/php/names.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
 import { isMethodCall, isName, nameOf, type Located } from '../source/nodes.js';
@@ -95,7 +96,8 @@ function isService({ file, node }: Located): boolean {
 export function isQueuedMail(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
   return (
     receiverClass(code, call, resolved)?.startsWith('Symfony\\Component\\Mailer\\Mailer') === true &&
-    isAsynchronous(code, 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage')
+    code.settings.mail.buses.get(MAILER) !== false &&
+    isAsynchronous(code, SEND_EMAIL_MESSAGE)
   );
 }
 

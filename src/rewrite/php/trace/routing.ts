@@ -1,3 +1,4 @@
+import { DEFAULT_STAMPS_PROVIDER } from '../../../ir/php.js';
 import type { MessengerTransport } from '../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
 
@@ -39,7 +40,9 @@ export function mayLeave(code: PhpCode, type: string): boolean {
   return [type, ...project.descendants(type).map(({ name }) => name)].some(
     (name) =>
       transportsOf(code, name).some(({ kind }) => kind !== 'sync') ||
-      project.lineage(name).some((each) => code.isPublished(each) || hasRouteAttribute(code, each)),
+      project
+        .lineage(name)
+        .some((each) => each === DEFAULT_STAMPS_PROVIDER || code.isPublished(each) || hasRouteAttribute(code, each)),
   );
 }
 

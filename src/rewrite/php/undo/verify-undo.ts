@@ -1,3 +1,4 @@
+import { isMail } from '../../../core/finding.js';
 import { analyse } from '../../../analysis/analyse.js';
 import type { Config } from '../../../core/config.js';
 import type { Workspace } from '../../../workspace/workspace.js';
@@ -22,7 +23,9 @@ export function provePhpUndo(workspace: Workspace, config: Config, { changes, re
 /** The first rewrite that reaches a shared publisher gives it `publishWith`, and later ones rely on that. */
 function findUncapturedHandler({ before, after }: Scans, workspace: Workspace): string | null {
   const known = new Set(
-    before.result.findings.filter(({ stage }) => stage === 'legacy').map(({ handler }) => handler.name),
+    before.result.findings
+      .filter(({ stage, publish }) => stage === 'legacy' && !isMail(publish))
+      .map(({ handler }) => handler.name),
   );
   const left = after.result.findings.find(
     ({ stage, handler: { name, span } }) =>

@@ -1,5 +1,5 @@
 import { adapters } from '../../../adapters/registry.js';
-import { OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../core/finding.js';
+import { isMail, OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../core/finding.js';
 import { capturedBuses } from './buses.js';
 import { ormRewriters } from './orms.js';
 import { repeatedBuses } from './repeated-clients.js';
@@ -25,7 +25,7 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ handler, publish, writes }: Finding): boolean {
-  if (isPhp(handler.file)) return publish.bus !== OUTBOX;
+  if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish);
   const isCapturable =
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||

@@ -1,0 +1,88 @@
+/** Symfony's Mailer and Notifier hand what they send to a bus. If that routes it to a transport, the call is a publish. */
+import { MAILER, NOTIFIER } from '../../../core/finding.js';
+import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
+import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { ancestorsByName } from '../php/classes.js';
+import { itemsAmong } from '../php/functions.js';
+import { settingsOf } from './application.js';
+import { libraryTypeOf, libraryValue, type MailSender } from './library-types.js';
+import { sendForLibrary } from './messenger.js';
+import { answerOf, messageClassesOf, type MessageClass } from './routing.js';
+
+const PACKAGE = 'Symfony\\Component\\Notifier\\';
+
+/** The message that each channel of the Notifier dispatches. The channel `browser` has none. */
+const MESSAGES: ReadonlyMap<string, string> = new Map([
+  ['email', SEND_EMAIL_MESSAGE],
+  ['chat', `${PACKAGE}Message\\ChatMessage`],
+  ['sms', `${PACKAGE}Message\\SmsMessage`],
+  ['push', `${PACKAGE}Message\\PushMessage`],
+  ['desktop', `${PACKAGE}Message\\DesktopMessage`],
+]);
+
+export const MAIL_METHODS: readonly string[] = ['send', 'sendConfirmationEmailMessage', 'sendResettingEmailMessage'];
+
+/** Evaluates a call on a mailer, notifier, chatter or texter. */
+export function sendMail(state: InterpreterState, frame: Frame, sender: MailSender, call: Call): Value | null {
+  if (!MAIL_METHODS.includes(call.method ?? '')) return null;
+  const library = sender === 'mailer' ? MAILER : NOTIFIER;
+  const { messenger, mail } = settingsOf(state, frame.file);
+  const bus = mail.buses.get(library) ?? messenger.defaultBus;
+  if (bus === false) return UNKNOWN;
+  const names = new Set(channelsOf(state, frame, sender, call).flatMap((channel) => MESSAGES.get(channel) ?? []));
+  const classes = [...names].map((name) => toMessageClass(state, frame.file, name));
+  sendForLibrary(state, frame, { library, bus, classes }, call);
+  return UNKNOWN;
+}
+
+function toMessageClass(state: InterpreterState, file: string, name: string): MessageClass {
+  const types = name === SEND_EMAIL_MESSAGE ? [name] : [name, `${PACKAGE}Message\\MessageInterface`];
+  const ancestors = new Map(types.flatMap((type) => [...ancestorsByName(state, file, type)]));
+  return { name, value: external(name, name), ancestors, isGuess: false };
+}
+
+function channelsOf(state: InterpreterState, frame: Frame, sender: MailSender, call: Call): readonly string[] {
+  if (sender === 'mailer') return ['email'];
+  const classes = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN);
+  if (sender !== 'notifier') {
+    const given = [...MESSAGES].filter(([, message]) => classes.some(({ name }) => name === message));
+    return given.length > 0 ? given.map(([channel]) => channel) : [sender === 'chatter' ? 'chat' : 'sms'];
+  }
+  const named = classes.flatMap((each) => channelsOfNotification(state, frame, each, call));
+  const { channels: byPolicy } = settingsOf(state, frame.file).mail;
+  const channels = [named, byPolicy].find((each) => each.length > 0) ?? [...MESSAGES.keys()];
+  return channels.map((channel) => channel.replace(/\/.*/, ''));
+}
+
+/** Returns the channels that a notification lists, or else those for which its class builds a message. */
+function channelsOfNotification(
+  state: InterpreterState,
+  frame: Frame,
+  { value, ancestors }: MessageClass,
+  call: Call,
+): readonly string[] {
+  const list =
+    value.kind === 'external' ? value.extra?.get('channels') : answerOf(state, frame, value, ['getChannels', call]);
+  const listed = itemsAmong([list ?? UNKNOWN]).flatMap(alternatives);
+  if (listed.length > 0 && listed.every((each) => each.kind === 'string')) return listed.map((each) => each.value);
+  return [...ancestors.keys()].flatMap(
+    (name) => /^Symfony\\.*\\(Email|Chat|Sms|Push|Desktop)NotificationInterface$/.exec(name)?.[1]?.toLowerCase() ?? [],
+  );
+}
+
+/** Evaluates `new Notification($subject, $channels)`. */
+export function constructNotification(className: string, args: readonly Value[]): Value | null {
+  return libraryTypeOf(className) === 'notification' ? withChannels(args.find(({ kind }) => kind === 'array')) : null;
+}
+
+/** A notification's setters return it. */
+export function callNotification(receiver: ExternalValue, { method, args }: Call): Value | null {
+  if (method === 'channels') return withChannels(args[0]);
+  return method?.startsWith('get') === true ? null : receiver;
+}
+
+function withChannels(channels: Value = UNKNOWN): Value {
+  return libraryValue('notification', { extra: new Map([['channels', channels]]) });
+}
