@@ -28,9 +28,6 @@ export function shortName(name: string): string {
   return name.slice(name.lastIndexOf('\\') + 1);
 }
 
-/** The operation of the write that API Platform makes before or after it calls a listener. */
-export const API_PLATFORM_WRITE = "API Platform's flush";
-
 /** The message in which Symfony's Mailer dispatches a mail. */
 export const SEND_EMAIL_MESSAGE = 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage';
 

@@ -97,6 +97,20 @@ describe('dual-publish', () => {
     return check({ name: '', body: '', members, outcome: 'hook' }, 'Subject.afterWrite', 'dual-publish');
   });
 
+  it.each([
+    ['sonata.admin.event.persistence.post_update', /Sonata Admin flushes outside.*model manager/],
+    ['sylius.order.pre_complete', /Sylius flushes outside.*update or delete handler/],
+    ['easy_admin.post_persist', /EasyAdmin flushes outside.*'persistEntity'/],
+  ])('refuses a listener to %s, and says where to dispatch instead', async (event, advice) => {
+    const members = `#[${LISTENER}('${event}')] function hook() { ${SEND} }`;
+    const shop = open({ name: '', body: '', members, outcome: '' }, 'dual-publish');
+
+    const { reasons } = await shop.rewrite('Subject.hook', 'dual-publish');
+
+    expect(reasons.map(({ code }) => code)).toEqual(['hook']);
+    expect(reasons[0]?.message).toMatch(advice);
+  });
+
   it('refuses a message that waits for the end of the request', () => {
     const members = `private array $ids = [];
       #[${LISTENER}('kernel.terminate')] function send() { foreach ($this->ids as $id) { ${SEND} } }`;

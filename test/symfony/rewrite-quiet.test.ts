@@ -44,6 +44,50 @@ function outline(shop: Shop): string {
     .join(' ');
 }
 
+describe("a handler that calls a bundle's flush", () => {
+  const CRUD = 'extends \\EasyCorp\\Bundle\\EasyAdminBundle\\Controller\\AbstractCrudController';
+  const PARENT = 'parent::persistEntity($manager, $order);';
+
+  // prettier-ignore
+  it.each([
+    [CRUD, 'EntityManagerInterface', `${PARENT} ${SEND}`, /quiet\(\)->dualPublish\([^]*parent::persistEntity[^]*dispatch[^]*\}\);/],
+    [CRUD, 'EntityManagerInterface', `${SEND} ${PARENT}`, /afterFlush: [^]*dispatch[^]*parent::persistEntity[^]*\},\s*\);/],
+    ['', '\\ApiPlatform\\State\\ProcessorInterface', `$saved = $this->inner->process($order); ${SEND} return $saved;`, /dualPublish\([^]*inner->process[^]*dispatch/],
+    ['', '\\ApiPlatform\\GraphQl\\Resolver\\Stage\\WriteStageInterface', `($this->inner)($order); ${SEND}`, /dualPublish\([^]*inner\)\([^]*dispatch/],
+    ['', '\\Sonata\\AdminBundle\\Model\\ModelManagerInterface', `$this->inner->update($order); ${SEND}`, /dualPublish\([^]*inner->update[^]*dispatch/],
+    ['', '\\FOS\\UserBundle\\Model\\UserManagerInterface', `$this->inner->updateUser($order); ${SEND}`, /dualPublish\([^]*updateUser[^]*dispatch/],
+  ])('has it in the scope: %s %s', async (head, type, body, scope) => {
+    const hook = php(`class Hook ${head}
+{
+    public function __construct(private ${type} $inner, private MessageBusInterface $bus)
+    {
+    }
+
+    public function persistEntity(EntityManagerInterface $manager, $order)
+    {
+        ${body}
+    }
+}`);
+    const shop = subject('', { 'src/Service/Hook.php': hook });
+
+    const { reasons } = await shop.rewrite('Hook.persistEntity', 'dual-publish');
+
+    expect(reasons).toEqual([]);
+    expect(shop.read('Hook')).toMatch(scope);
+    const findings = inputOf(shop).analysis.result.findings.filter(({ handler }) => handler.file.endsWith('/Hook.php'));
+    expect(findings).toMatchObject([{ stage: 'dual-publish', protection: 'all-writes' }]);
+  });
+
+  it('asks about the gap if the bundle runs hooks after its flush', async () => {
+    const rule = { name: '', outcome: '', body: `$admin->update($order); ${SEND}` };
+    const signature = 'run(\\Sonata\\AdminBundle\\Admin\\AdminInterface $admin, Order $order)';
+
+    expect(outcomeOf(await open({ ...rule, signature }, 'dual-publish').rewrite('Subject.run', 'dual-publish'))).toBe(
+      'gap?',
+    );
+  });
+});
+
 describe('the default rewrite', () => {
   // prettier-ignore
   it.each<[string, string, string, string, Rule['files']?]>([

@@ -1,6 +1,6 @@
+import { bundles, flushOf } from '../../adapters/symfony-bundles.js';
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
-import { API_PLATFORM_WRITE } from '../../ir/php.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
@@ -104,10 +104,11 @@ function guardFinding({ handler, publish, writes, confidence }: Finding): void {
     );
   if (confidence === 'low')
     refuse('by-name', `Only names say that '${publish.bus}' (${at}) publishes, or that '${handler.name}' writes.`);
-  if (writes.some(({ operation }) => operation === API_PLATFORM_WRITE))
+  const bundle = bundles.find((each) => writes.some(({ operation }) => operation === flushOf(each)));
+  if (bundle !== undefined)
     refuse(
       'hook',
-      `API Platform flushes outside '${handler.name}' (${handler.file}:${handler.line}), so no scope there holds the write. Dispatch in a state processor that calls the persist processor, and run this again for that.`,
+      `${bundle.name} flushes outside '${handler.name}' (${handler.file}:${handler.line}), so no scope there holds the write. ${bundle.advice}, and run this again for that.`,
     );
   const buffer = publish.path.find(({ bus }) => bus === 'the framework');
   if (buffer !== undefined)

@@ -10,10 +10,11 @@ import { pushWrapperPublish } from '../bus/publishes.js';
 import { ancestorsOf } from '../php/classes.js';
 import { projectOf, settingsOf } from './application.js';
 import { callBroker } from './brokers.js';
+import { callBundle } from './bundles.js';
 import { argumentValue, namedService } from './container.js';
 import { callConnection, callEntityManager, callQuery, callRegistry, callRepository } from './doctrine.js';
 import { siteOf, toDoubt, toWrite } from './effects.js';
-import { entityNameOf, toStaged } from './entities.js';
+import { entityNameOf, mayBeEntitySetter, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
 import { dispatchEvent } from './event-dispatcher.js';
 import { callGenerated, openQuietScope } from './generated-code.js';
@@ -35,6 +36,7 @@ export function callMethod(state: InterpreterState, frame: Frame, receiver: Exte
   if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'write', gap), toDoubt(frame, call, 'publish', gap));
   const self = receiver.heir === undefined ? UNKNOWN : instanceOf(receiver.heir);
   return (
+    callBundle(state, frame, receiver, call) ??
     callKnownType(state, frame, receiver, call) ??
     callUntyped(state, frame, { object: self, className: receiver.module }, call)
   );
@@ -45,6 +47,7 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
   const [first] = call.args;
   switch (type) {
     case null:
+    case 'api-processor':
       return null;
     case 'entity-manager':
       return callEntityManager(state, frame, receiver, call);
@@ -58,14 +61,6 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
       return callQuery(state, frame, receiver, call);
     case 'result':
       return /^(?:fetchAll|iterate)/.test(call.method ?? '') ? (receiver.row ?? null) : null;
-    case 'api-processor':
-      // The processor that a project's own one decorates is nearly always Doctrine's, which flushes.
-      if (!/^(?:process|persist|remove)$/.test(call.method ?? '')) return null;
-      frame.nodes.push({
-        ...toWrite(siteOf(frame, call), 'flush', entityNameOf(state, first ?? UNKNOWN)),
-        isPerhaps: true,
-      });
-      return first ?? UNKNOWN;
     case 'workflow':
       if (call.method === 'apply')
         frame.nodes.push(
@@ -134,7 +129,7 @@ export function callUntyped(
     frame.nodes.push({ ...toWrite(siteOf(frame, call), method, null), isPerhaps: true });
     return UNKNOWN;
   }
-  if (className === null && call.fact.discarded && /^set[A-Z]/.test(method))
+  if (className === null && call.fact.discarded && mayBeEntitySetter(state, method))
     frame.nodes.push(toStaged(state, frame, call.fact, { operation: 'update', entity: null }));
   const name =
     className ?? (call.receiver?.kind === 'member' ? call.receiver.name : dotted(call.receiver ?? { kind: '' }));

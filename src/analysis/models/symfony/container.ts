@@ -7,6 +7,7 @@ import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { attributeArgument, concreteClassesOf, constantText, findInstance, nameOf } from '../php/classes.js';
 import { projectOf, settingsOf } from './application.js';
+import { bundleService } from './bundles.js';
 import { isMailSender, libraryTypeOf, libraryValue, type LibraryType } from './library-types.js';
 import { tagsOf } from './tags.js';
 
@@ -54,6 +55,8 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
   const type = WELL_KNOWN.find(([pattern]) => pattern.test(id))?.[1];
   // A project may have a `mailer` or `notifier` of its own.
   if (type !== undefined && (className === id || !isMailSender(type))) return libraryValue(type);
+  const ofBundle = className === id ? bundleService(id) : null;
+  if (ofBundle !== null) return ofBundle;
   if (libraryTypeOf(className) !== null) return external(className, className);
   const instance = findInstance(state, asker.file, className);
   // A type that is asked for as itself is left to the interpreter, which also knows its subclasses.

@@ -1,13 +1,16 @@
+import { QUERY_SETTER } from '../../../adapters/symfony-bundles.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { SYNTAX } from '../../../ir/php.js';
 import type { CallFact, Expression, FunctionFact, Range } from '../../../ir/facts.js';
 import { visitSteps } from '../../../ir/visit.js';
 import { hasKind, kindsIn, type Node, type StagedEffect } from '../../domain/effects.js';
 import { alternatives, type Value } from '../../domain/values.js';
+import { chainOf, externalBase } from '../../interpreter/class-hierarchy.js';
 import { nameValue } from '../../interpreter/evaluate.js';
+import { instanceOf } from '../../interpreter/instances.js';
 import { lineAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
-import { ancestorsOf, nameOf } from '../php/classes.js';
+import { ancestorsOf, concreteClassesOf, nameOf } from '../php/classes.js';
 import { projectOf } from './application.js';
 import { toWrite } from './effects.js';
 
@@ -25,6 +28,30 @@ export function entityNameOf(state: InterpreterState, value: Value): string | nu
         return nameOf(state, each.ref);
   }
   return null;
+}
+
+/** The methods of the project's entities. Null if there may be others: a package has the entities, or a part of one. */
+const entityMethodsOf = oncePerObject((state: InterpreterState): ReadonlySet<string> | null => {
+  const entities = concreteClassesOf(state.program).filter((ref) => entityNameOf(state, instanceOf(ref)) !== null);
+  const classes = entities
+    .flatMap((ref) => chainOf(state, ref))
+    .map((ref) => ({ ...state.program.classFact(ref), file: ref.file }));
+  const hasForeignTrait = classes.some(({ file, traits = [] }) =>
+    traits.some((trait) => state.program.classBehind(file, trait)?.kind !== 'class'),
+  );
+  if (entities.length === 0 || hasForeignTrait || entities.some((ref) => externalBase(state, ref) !== null))
+    return null;
+  const names = new Set(classes.flatMap(({ methods }) => methods.map(({ name }) => name.toLowerCase())));
+  return names.has('__call') ? null : names;
+});
+
+/** Whether a method of an object whose class is unknown may be the setter of an entity. */
+export function mayBeEntitySetter(state: InterpreterState, method: string): boolean {
+  return (
+    /^set[A-Z]/.test(method) &&
+    !QUERY_SETTER.test(method) &&
+    entityMethodsOf(state)?.has(method.toLowerCase()) !== false
+  );
 }
 
 /** Returns a change that the next flush writes. Inside a transaction that ends with a flush, it counts as the write. */

@@ -1,22 +1,24 @@
+import { apiPlatform, flushOf } from '../../../adapters/symfony-bundles.js';
 import type { Entry } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { FunctionFact } from '../../../ir/facts.js';
-import { API_PLATFORM_WRITE } from '../../../ir/php.js';
 import { childrenOf, hasKind, kindsIn, type Node } from '../../domain/effects.js';
-import type { FunctionValue } from '../../domain/values.js';
+import { UNKNOWN, type FunctionValue } from '../../domain/values.js';
 import type { FrameworkEntry } from '../../interpreter/model.js';
 import { firstStaged } from '../../interpreter/push-calls.js';
 import { functionRef, type InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import type { ClassRef } from '../../symbols/program.js';
 import { busState } from '../bus/state.js';
-import { ancestorsOf, nameOf } from '../php/classes.js';
+import { ancestorsOf, findInstance, nameOf } from '../php/classes.js';
 import { orderToApiWrite } from './api-platform.js';
 import { END_EVENT } from './buffers.js';
+import { alwaysFlushes, findFlushAround, type FlushAround } from './bundles.js';
 import { settingsOf } from './application.js';
 import { toDispatch, toTransaction, toWrite } from './effects.js';
+import { entityNameOf } from './entities.js';
 import { eventListenersOf, listedSubjects, messageHandlersOf, type Listener } from './listeners.js';
 import { isTransactional, messengerState } from './messenger.js';
 import { isQueued } from './subscribers.js';
@@ -67,15 +69,18 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     receiver: null,
     isHooked: true,
   });
-  const order = listenersByFunction(state)
-    .get(key)
-    ?.map((each) => orderToApiWrite(state, each))
-    .find((each) => each !== null);
-  if (order !== undefined) {
-    const flush = writeAs(API_PLATFORM_WRITE);
-    return { entry: 'subscriber', nodes: order === 'before' ? [body, flush] : [flush, body], isAlways: true };
+  const hook = bundleFlushOf(state, key, ref, fact);
+  if (hook !== undefined && (hook.order === 'after' || !alwaysFlushes(nodes))) {
+    const isPerhaps = hook.isPerhaps === true;
+    const flush = { ...writeAs(hook.operation), ...(isPerhaps && { isPerhaps }) };
+    return {
+      entry: 'subscriber',
+      nodes: hook.order === 'before' ? [body, flush] : [flush, body],
+      isAlways: !isPerhaps,
+    };
   }
-  const event = lifecycleEventOf(state, ref, fact);
+  const event =
+    lifecycleEventOf(state, ref, fact) ?? (state.called.has(key) ? null : eventBySignature(state, ref, fact));
   if (event === null)
     return {
       entry: listenersByFunction(state).has(key) ? 'subscriber' : kindOfClass(state, ref, fact),
@@ -91,6 +96,19 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
   };
   const isHeld = event === 'postFlush' && fact.decorators.some(({ name }) => name.endsWith('\\BeforeCommit'));
   return { entry: 'subscriber', nodes: around[isHeld ? 'inside' : (LIFECYCLE.get(event) ?? 'after')], isAlways: true };
+}
+
+/** Returns the flush that a bundle makes before or after it calls a method. */
+function bundleFlushOf(
+  state: InterpreterState,
+  key: string,
+  ref: ClassRef,
+  fact: FunctionFact,
+): FlushAround | undefined {
+  const listeners = listenersByFunction(state).get(key) ?? [];
+  const order = listeners.map((each) => orderToApiWrite(state, each)).find((each) => each !== null);
+  if (order !== undefined) return { order, operation: flushOf(apiPlatform) };
+  return findFlushAround(state, { ref, method: fact.name ?? '', events: listeners.map(({ subject }) => subject) });
 }
 
 /** Whether Symfony calls a method when a request, a command or the handling of a message has ended. */
@@ -163,11 +181,24 @@ function lifecycleEventOf(state: InterpreterState, ref: ClassRef, fact: Function
   });
   // `#[ORM\EntityListeners]` and mapping files register a class whose methods are named after the events.
   const takesEvent = fact.parameters.some(({ type }) =>
-    /^Doctrine\\(?:ORM|Persistence)\\Event\\/.test(type?.name ?? ''),
+    /^Doctrine\\(?:(?:ORM|(?:Common\\)?Persistence)\\Event\\|Common\\EventArgs$)/.test(type?.name ?? ''),
   );
   return (
     [...byAttribute, ...byTag, ...(takesEvent ? [fact.name ?? ''] : [])].find((event) => LIFECYCLE.has(event)) ?? null
   );
+}
+
+/** Returns the event of a listener that nothing calls, and that an annotation or a mapping file may have registered. */
+function eventBySignature(state: InterpreterState, ref: ClassRef, { name, parameters }: FunctionFact): string | null {
+  const types = parameters.map(({ type }) => type?.name ?? '');
+  const byType = types
+    .map((type) => /^Doctrine\\ORM\\Event\\(\w)(\w+)EventArgs$/.exec(type))
+    .find((each) => each !== null);
+  const event = `${byType?.[1]?.toLowerCase() ?? ''}${byType?.[2] ?? ''}`;
+  if (LIFECYCLE.has(event)) return event;
+  if (!LIFECYCLE.has(name ?? '')) return null;
+  const takesEntity = entityNameOf(state, findInstance(state, ref.file, types[0] ?? '') ?? UNKNOWN) !== null;
+  return takesEntity || /(?:Listener|Subscriber)$/.test(nameOf(state, ref)) ? name : null;
 }
 
 function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {

@@ -1,7 +1,8 @@
 import { SYNTAX } from '../../../ir/php.js';
-import { UNKNOWN } from '../../domain/values.js';
+import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
 import { projectOf, setProject, type SymfonyProject } from './application.js';
+import { bundleMember, invokeBundle } from './bundles.js';
 import { callMethod, callUntyped, callWrapper, HANDLE_TRAIT, handleThroughTrait } from './calls.js';
 import { injectArguments, serviceValue } from './container.js';
 import { toDoubt } from './effects.js';
@@ -26,6 +27,8 @@ export function symfonyModel(project: SymfonyProject): Model {
       return UNKNOWN;
     },
     call(state, frame, target, call) {
+      const invoked = invokeBundle(state, frame, call);
+      if (invoked !== null) return invoked;
       if (target.kind === 'method') return callMethod(state, frame, target.receiver, call);
       if (target.kind === 'unknown') return callUntyped(state, frame, { object: target.object, className: null }, call);
       if (target.kind === 'special') return callWrapper(state, frame, target.special, call);
@@ -41,13 +44,9 @@ export function symfonyModel(project: SymfonyProject): Model {
       return null;
     },
     finish: noteOwnChange,
-    member(_state, _frame, object, name) {
-      const type = libraryTypeOf(object.module);
-      if (type !== null && !name.startsWith('$')) return { kind: 'method', object, name };
-      if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))
-        return libraryValue('entity-manager');
-      return type === 'controller' && name === '$container' ? libraryValue('container') : null;
-    },
+    member: (_state, _frame, object, name) =>
+      name.startsWith('$') || libraryTypeOf(object.module) === null ? null : { kind: 'method', object, name },
+    unknownMember: (_state, _frame, object, name) => (name.startsWith('$') ? propertyOf(object, name) : null),
     construction: (_state, _frame, { kind, callee, args }) =>
       kind === 'library' && callee.kind === 'symbol'
         ? (construct(callee.module, args) ?? constructNotification(callee.module, args))
@@ -63,4 +62,12 @@ export function symfonyModel(project: SymfonyProject): Model {
     conclude: registerSubscribers,
     passedClasses: classesPassedAt,
   };
+}
+
+/** Returns a property that a class of the project has inherited from a library's. */
+function propertyOf(object: ExternalValue, name: string): Value | null {
+  const type = libraryTypeOf(object.module);
+  if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))
+    return libraryValue('entity-manager');
+  return type === 'controller' && name === '$container' ? libraryValue('container') : bundleMember(object, name);
 }

@@ -38,6 +38,8 @@ const TYPES = {
     'ApiPlatform\\Doctrine\\Common\\State\\RemoveProcessor',
     'ApiPlatform\\Core\\DataPersister\\DataPersisterInterface',
     'ApiPlatform\\Core\\DataPersister\\ContextAwareDataPersisterInterface',
+    'ApiPlatform\\GraphQl\\Resolver\\Stage\\WriteStageInterface',
+    'ApiPlatform\\Core\\GraphQl\\Resolver\\Stage\\WriteStageInterface',
   ],
   workflow: [
     'Symfony\\Component\\Workflow\\WorkflowInterface',
@@ -74,7 +76,14 @@ const TYPES = {
     'Symfony\\Component\\DependencyInjection\\ContainerInterface',
     'Symfony\\Component\\DependencyInjection\\ServiceLocator',
   ],
-  controller: ['Symfony\\Bundle\\FrameworkBundle\\Controller\\AbstractController'],
+  controller: [
+    'Symfony\\Bundle\\FrameworkBundle\\Controller\\AbstractController',
+    'EasyCorp\\Bundle\\EasyAdminBundle\\Controller\\AbstractCrudController',
+    'EasyCorp\\Bundle\\EasyAdminBundle\\Controller\\AbstractDashboardController',
+    'EasyCorp\\Bundle\\EasyAdminBundle\\Controller\\EasyAdminController',
+    'Sonata\\AdminBundle\\Controller\\CRUDController',
+    'Sylius\\Bundle\\ResourceBundle\\Controller\\ResourceController',
+  ],
   'amqplib-connection': [
     'PhpAmqpLib\\Connection\\AbstractConnection',
     'PhpAmqpLib\\Connection\\AMQPStreamConnection',

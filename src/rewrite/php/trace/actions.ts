@@ -1,4 +1,5 @@
 /** What each call, throw and assignment does by itself. That is the same in every trace, so it is worked out once. */
+import { findBundleWrite, QUERY_SETTER } from '../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { getOrMake } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
@@ -130,6 +131,8 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
     return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];
+  const ofBundle = effectsOfBundle(call, resolved);
+  if (ofBundle !== null) return ofBundle;
   const isDoctrine = isOfDoctrine(call, resolved);
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
   if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))
@@ -144,9 +147,26 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   return mayThrow(call, resolved) ? [...read, 'library'] : read;
 }
 
+/** The hooks that a bundle runs after its flush may do anything. */
+function effectsOfBundle({ file, node }: Located, resolved: ResolvedCall | undefined): readonly Effect[] | null {
+  // Of the services that are called like a function, only a bundle's are known to write.
+  if (
+    node.type === 'function_call_expression' &&
+    resolved?.effects.write === true &&
+    sourceOf(file, node).startsWith('($this->')
+  )
+    return ['change', 'flush-and-listeners'];
+  if (resolved?.callee.kind !== 'external') return null;
+  const write = findBundleWrite(resolved.callee.module, nameOf(file, node));
+  if (write === undefined) return null;
+  if (!resolved.effects.write) return ['change'];
+  return write.runsHooks === true ? ['change', 'flush-and-listeners', 'external'] : ['change', 'flush-and-listeners'];
+}
+
 function changesEntity(call: Located, resolved: ResolvedCall | undefined): boolean {
   const name = nameOf(call.file, call.node);
   if (/^(?:persist|remove)$/.test(name) && isOfDoctrine(call, resolved)) return true;
+  if (QUERY_SETTER.test(name)) return false;
   // A call that was not resolved, one on a collection, or a state machine's.
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Workflow\\')) return name === 'apply';
   const isOpen = resolved?.callee.kind !== 'external' || resolved.callee.module.includes('Collection');
