@@ -178,6 +178,8 @@ export type SafeReason =
   | 'start-up'
   /** It stays in the process, and all that its subscribers do is to look on: they log, measure, keep a cache or push to browsers. */
   | 'observed-only'
+  /** No transport takes the message: its handlers run at once, and are followed like calls. */
+  | 'synchronous'
   /** In a test. */
   | 'test';
 
@@ -229,6 +231,16 @@ export interface Unresolved extends Place {
   readonly hint: string;
   /** A publish depends on code that was not analysed: an unresolved import, a hook that is not modelled, a skipped file. */
   readonly isGap?: boolean;
+  /** Set if it is a publish that no known write reaches, but a library may call. Internal. */
+  readonly unpaired?: SafePublish;
+}
+
+/** Returns the publishes that are no findings: the safe ones, and those that are unresolved only for their callers. */
+export function otherPublishes(result: {
+  readonly safe: readonly SafePublish[];
+  readonly unresolved: readonly Unresolved[];
+}): readonly SafePublish[] {
+  return [...result.safe, ...result.unresolved.flatMap(({ unpaired }) => unpaired ?? [])];
 }
 
 /** What the analysis says of a call inside a function, for the codemods. */

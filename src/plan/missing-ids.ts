@@ -1,5 +1,5 @@
 /** Messages that reach a subscriber without an event id. Its inbox takes each of them for a first delivery. */
-import { isMail, isStorable, type Finding, type Subscriber } from '../core/finding.js';
+import { isMail, isStorable, otherPublishes, type Finding, type Subscriber } from '../core/finding.js';
 import type { Reason } from '../core/outcome.js';
 import type { Place, Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
@@ -88,7 +88,7 @@ function findInJavaScript(
   };
   return [
     ...result.findings.filter(isStorable).flatMap(ofFinding),
-    ...result.safe
+    ...otherPublishes(result)
       .filter((each) => each.reason === 'no-write' && !isMail(each))
       .flatMap((each) => withoutId(each, each.handler?.span ?? each.span, 'no-write')),
   ];

@@ -46,6 +46,7 @@ export const safeReasons: Readonly<Record<SafeReason, string>> = {
   'start-up': 'The write and the publish are start-up steps, and a restart repeats both.',
   'observed-only':
     "Its subscribers only log, measure, cache or push to browsers; or it reports a helper's own state and has no listener.",
+  synchronous: 'No transport takes the message. Its handlers run at once, and the scan follows them like calls.',
   test: 'In a test.',
 };
 

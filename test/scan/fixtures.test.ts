@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { findDispatches, listsAt } from '../../bench/scan/dispatches.mjs';
 import { analyse } from '../../src/analysis/analyse.js';
 
 import type { ScanResult } from '../../src/core/report.js';
@@ -61,6 +62,14 @@ for (const adapter of foldersIn(root)) {
         it('finds what the comments say, and nothing else', () => {
           none(differences(files, result));
         });
+
+        if ('composer.json' in files)
+          it('has each dispatch in exactly one list', () => {
+            const calls = Object.entries(files)
+              .filter(([file]) => file.startsWith('src/'))
+              .flatMap(([file, text]) => findDispatches(file, text));
+            expect(calls.filter((call) => listsAt(result, call).length !== 1)).toEqual([]);
+          });
 
         it('has a witness that can be followed line by line', () => {
           none(result.findings.flatMap((finding) => unfollowable(finding, files)));

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
+import { otherPublishes } from '../../src/core/finding.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { notReadProblems } from '../../src/plan/not-read.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
@@ -39,6 +41,18 @@ function scan(files: Record<string, string>, config = {}) {
   };
   return analyse(memoryWorkspace(project), { ...defaultConfig, ...config }).result;
 }
+
+describe('a method that a library may call', () => {
+  it('is unresolved with the type as its hint, and gives `check` nothing to report', () => {
+    const result = scan({
+      'src/Desk.php': desk(DISPATCH).replace('class Desk', 'class Desk extends \\Harbour\\Admin'),
+    });
+    expect(result.safe).toEqual([]);
+    expect(result.unresolved).toMatchObject([{ line: 12, hint: expect.stringContaining("'Harbour\\Admin'") }]);
+    expect(notReadProblems(result)).toEqual([]);
+    expect(otherPublishes(result)).toMatchObject([{ line: 12, destination: 'Booked' }]);
+  });
+});
 
 describe('what cannot be read', () => {
   it.each([

@@ -179,6 +179,8 @@ export interface DoubtEffect extends At {
   readonly isTold: boolean;
   /** Set where the cause is code that was not analysed, not a receiver of unknown type. */
   readonly gap?: Gap;
+  /** What would resolve it, if that is not the type of the receiver. */
+  readonly advice?: string;
   /** The call, in short. */
   readonly text: string;
 }

@@ -27,12 +27,14 @@ import { deliveryOf } from './delivery.js';
 import { runEntries } from './entries.js';
 import { findingGroups, type EntryWalk } from './findings.js';
 import { observedEvents } from './observers.js';
+import { outsideCallers } from './outside-callers.js';
 import { classifyPublishes } from './safe.js';
 import { findJoinedPools } from './joined-pools.js';
 import { applyScopes, withOwnPartialCommits } from './scoped.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents } from './stored-events.js';
 import { subscribersOf } from './subscribers.js';
+import { listRest } from './unlisted.js';
 import { unresolvedOf } from './unresolved.js';
 import { unseenCallers } from './unseen-callers.js';
 
@@ -118,6 +120,7 @@ export function analyseProgram({
     isKnownObserved: observedEvents(state, { trustsNames: false }),
     disabledHeuristics: state.disabledHeuristics,
     findUnseenCaller,
+    findOutsideCaller: outsideCallers(state, entries),
   });
   const staged = applyScopes(
     // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
@@ -125,15 +128,21 @@ export function analyseProgram({
     scopeCallsOf(state),
     joinsAtPool,
   );
+  const unresolved = unresolvedOf(entries, findings, { safe, undecided, isRelay });
+  const rest = listRest(
+    (state.model.dispatches(state) ?? []).filter(({ span }) => !isGenerated(span.file)),
+    findings,
+    { safe: [...safe, ...staged.safe], unresolved, undecided },
+  );
   return {
     findings: staged.findings.map((finding) =>
       withOwnPartialCommits(withPassedClasses(state, finding), scopeCallsOf(state)),
     ),
-    safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe],
+    safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe, ...rest.safe],
     subscribers,
     stored: [...findStoredEvents(entries), ...staged.stored],
-    unresolved: [...unresolvedOf(entries, findings, { safe, undecided, isRelay }), ...cutShort(state, entries)].sort(
-      (a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line),
+    unresolved: [...unresolved, ...rest.unresolved, ...cutShort(state, entries)].sort((a, b) =>
+      a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),
     calls: [...state.calls.values()].map((call) => {
       const deliveries =

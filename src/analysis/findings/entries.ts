@@ -329,6 +329,7 @@ function withoutPrivate(found: Walk, isPrivate: (publish: Occurrence<PublishEffe
     ? found
     : {
         ...found,
+        privateEvents: [...own],
         publishes: found.publishes.filter(isHeard),
         paired: new Set([...found.paired].filter(isHeard)),
         pairs: found.pairs.filter(({ publish }) => isHeard(publish)),

@@ -7,6 +7,7 @@ import { findObservedRule } from '../paths/bookkeeping.js';
 import { spanKey } from '../symbols/keys.js';
 import { handlerAt, type EntryWalk } from './findings.js';
 import type { IsObserved } from './observers.js';
+import type { FindOutsideCaller } from './outside-callers.js';
 import type { FindUnseenCaller } from './unseen-callers.js';
 
 /** What is known of files and events beside the walks. */
@@ -20,6 +21,7 @@ interface Judgements {
   readonly isKnownObserved: IsObserved;
   readonly disabledHeuristics: DisabledHeuristics;
   readonly findUnseenCaller: FindUnseenCaller;
+  readonly findOutsideCaller: FindOutsideCaller;
 }
 
 /** A publish that is neither a finding nor proved safe. */
@@ -31,6 +33,7 @@ export interface Undecided {
   readonly cause:
     | { readonly kind: 'doubt'; readonly doubt: DoubtEffect }
     | { readonly kind: 'unseen-caller'; readonly callee: string; readonly gap: Gap }
+    | { readonly kind: 'outside-caller'; readonly hint: string; readonly unpaired: SafePublish }
     | { readonly kind: 'cut-short'; readonly entry: string }
     | { readonly kind: 'across-rounds' | 'distant-write' };
 }
@@ -71,15 +74,7 @@ export function classifyPublishes(
       if (isDistant && !undecided.has(key)) undecided.set(key, { publish, place, cause: { kind: 'distant-write' } });
       if (open !== undefined) undecided.set(key, open);
       if (reason === null || open !== undefined) continue;
-      safe.set(key, {
-        file: place.span.file,
-        line: place.line,
-        bus: publish.effect.bus,
-        reason,
-        destination: publish.effect.destination,
-        handler: handlerAt(entry, publish.stack, publish.stack.length),
-        span: place.span,
-      });
+      safe.set(key, toSafe(entry, publish, place, reason));
     }
     addStores(entry, safe, joined);
   }
@@ -93,11 +88,21 @@ export function classifyPublishes(
   };
 }
 
+function toSafe(
+  entry: EntryWalk,
+  { effect, stack }: Occurrence<PublishEffect>,
+  { span, line }: Undecided['place'],
+  reason: SafeReason,
+): SafePublish {
+  const { bus, destination } = effect;
+  return { file: span.file, line, bus, reason, destination, handler: handlerAt(entry, stack, stack.length), span };
+}
+
 /** The places at which the absence of a write proves nothing. */
 function doubtfulPlaces(
   entries: readonly EntryWalk[],
   joined: ReadonlySet<string>,
-  { findUnseenCaller }: Judgements,
+  { findUnseenCaller, findOutsideCaller }: Judgements,
 ): ReadonlyMap<string, Undecided> {
   const places = new Map<string, Undecided>();
   const add = (publish: Occurrence<PublishEffect>, cause: Undecided['cause']): void => {
@@ -116,6 +121,14 @@ function doubtfulPlaces(
     }
   for (const { walk, ref } of entries.filter(({ isCut }) => isCut === true))
     for (const publish of walk.publishes) add(publish, { kind: 'cut-short', entry: ref.name });
+  for (const entry of entries)
+    for (const publish of entry.walk.publishes) {
+      const place = placeOf(publish, joined);
+      if (place === null || entry.walk.paired.has(publish)) continue;
+      const hint = findOutsideCaller(entry, publish);
+      if (hint !== undefined)
+        add(publish, { kind: 'outside-caller', hint, unpaired: toSafe(entry, publish, place, 'no-write') });
+    }
   return places;
 }
 

@@ -6,6 +6,7 @@ import type { EntryWalk } from './findings.js';
 import type { Classified, Undecided } from './safe.js';
 
 const NAME_WRITER = "Declare the type of what it is called on, or name it under 'writers' in outboxify.json.";
+const NAME_PUBLISHER = "Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.";
 const ACROSS_ROUNDS =
   'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.';
 
@@ -67,23 +68,25 @@ function placeText({ span, line }: Undecided['place'], from: Undecided['place'])
 }
 
 function writeHint(publish: PublishEffect, doubt: DoubtEffect): string {
-  const { text, gap } = doubt;
+  const { text, gap, advice = NAME_WRITER } = doubt;
   const where = placeText(publish, doubt);
   return gap === undefined
-    ? `If '${text}' writes to the database, the publish in ${where} is a dual write. ${NAME_WRITER}`
+    ? `If '${text}' writes to the database, the publish in ${where} is a dual write. ${advice}`
     : `The publish in ${where} may be a dual write: ${gap.reason}. ${gap.fix}`;
 }
 
-function publishHint({ text }: DoubtEffect): string {
-  return `If '${text}' publishes, this is a dual write. Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.`;
+function publishHint({ text, advice = NAME_PUBLISHER }: DoubtEffect): string {
+  return `If '${text}' publishes, this is a dual write. ${advice}`;
 }
 
-function atPublish({ publish, place, cause }: Undecided): Unresolved {
+/** Returns the entry of an undecided publish, at its own place. */
+export function atPublish({ publish, place, cause }: Undecided): Unresolved {
   const at = { span: place.span, line: place.line, text: textOf(publish.effect) };
   switch (cause.kind) {
     case 'doubt': {
       const { text, gap } = cause.doubt;
-      const advice = gap === undefined ? NAME_WRITER : `It is not known because ${gap.reason}. ${gap.fix}`;
+      const advice =
+        gap === undefined ? (cause.doubt.advice ?? NAME_WRITER) : `It is not known because ${gap.reason}. ${gap.fix}`;
       const hint = `If '${text}' in ${placeText(cause.doubt, place)} writes to the database, this is a dual write. ${advice}`;
       return toUnresolved({ ...at, gap }, hint);
     }
@@ -91,6 +94,9 @@ function atPublish({ publish, place, cause }: Undecided): Unresolved {
       const { callee, gap } = cause;
       return toUnresolved({ ...at, gap }, `'${callee}' may have a caller that writes: ${gap.reason}. ${gap.fix}`);
     }
+    // No gap: nothing can be mended, so `check` does not warn of it.
+    case 'outside-caller':
+      return { ...toUnresolved(at, cause.hint), unpaired: cause.unpaired };
     case 'cut-short':
       return toUnresolved(
         at,

@@ -1,4 +1,4 @@
-import type { Entry } from '../../core/finding.js';
+import type { Entry, FunctionRef } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { CallFact, DecoratorFact, Expression, FunctionFact, Range, TypeFact } from '../../ir/facts.js';
 import type { Node } from '../domain/effects.js';
@@ -64,8 +64,12 @@ export interface Model {
   readonly injectArguments?: (state: InterpreterState, file: string, fact: FunctionFact) => readonly Value[] | null;
   /** Returns how a framework calls a function whose effects are `nodes`. */
   readonly entry?: (state: InterpreterState, fn: FunctionValue, nodes: readonly Node[]) => FrameworkEntry | null;
+  /** Says, as the rest of a sentence about a function, who may call it besides the callers that are followed. */
+  readonly outsideCaller?: (state: InterpreterState, fn: FunctionRef) => string | null;
   /** Returns true if a framework calls a function when a request has ended. */
   readonly runsAtEnd?: (state: InterpreterState, fn: FunctionValue) => true | null;
+  /** Returns the dispatches that must each stand in a list of the scan, whatever became of them. */
+  readonly dispatches?: (state: InterpreterState) => readonly SeenDispatch[] | null;
   /** Runs once, after every function was interpreted. */
   readonly conclude?: (state: InterpreterState) => void;
   /** Returns the classes of the objects that a call passes, where a bus's own client only sees bytes. */
@@ -80,6 +84,14 @@ export interface FrameworkEntry {
   readonly isFlushed?: boolean;
   /** It is an entry even if the project calls it too. */
   readonly isAlways: boolean;
+}
+
+export interface SeenDispatch {
+  readonly span: Span;
+  readonly line: number;
+  readonly bus: string;
+  /** `handled`: in the process, in every run. `untyped`: the message's class is not known. `not-run`: no run has evaluated it as a dispatch. */
+  readonly outcome: 'sent' | 'handled' | 'untyped' | 'not-run';
 }
 
 type Arguments = Pick<Call, 'fact' | 'args'>;
@@ -162,7 +174,9 @@ export function combineModels(models: readonly Model[]): Required<Model> {
     inject: ask(({ inject }) => inject),
     injectArguments: ask(({ injectArguments }) => injectArguments),
     entry: ask(({ entry }) => entry),
+    outsideCaller: ask(({ outsideCaller }) => outsideCaller),
     runsAtEnd: ask(({ runsAtEnd }) => runsAtEnd),
+    dispatches: ask(({ dispatches }) => dispatches),
     conclude: ask(({ conclude }) => conclude),
     passedClasses: ask(({ passedClasses }) => passedClasses),
   };

@@ -49,7 +49,12 @@ export function noteLeftOut(
 }
 
 /** Adds a call that is unresolved if one of these functions turns out to write or publish. */
-export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: readonly FunctionFact[]): void {
+export function pushLeftOut(
+  frame: Frame,
+  { method, fact }: Call,
+  leftOut: readonly FunctionFact[],
+  advice?: string,
+): void {
   const doubt = (may: DoubtEffect['may']): DoubtEffect => ({
     kind: 'doubt',
     may,
@@ -59,6 +64,7 @@ export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: reado
     line: fact.line,
     awaited: fact.awaited,
     leftOut,
+    advice,
   });
   if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
 }

@@ -3,6 +3,8 @@ import type { DoubtEffect, PublishEffect, StoreEffect, WriteEffect } from '../do
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 
 export interface Walk {
+  /** Events that only the entry itself hears. They are not among its publishes. */
+  readonly privateEvents?: readonly Occurrence<PublishEffect>[];
   readonly pairs: readonly Pair[];
   readonly publishes: readonly Occurrence<PublishEffect>[];
   readonly writes: readonly Occurrence<WriteEffect>[];

@@ -1,5 +1,12 @@
 import type { Analysis } from '../../analysis/analysis.js';
-import type { Finding, ResolvedCall, SafePublish, Severity, Subscriber } from '../../core/finding.js';
+import {
+  otherPublishes,
+  type Finding,
+  type ResolvedCall,
+  type SafePublish,
+  type Severity,
+  type Subscriber,
+} from '../../core/finding.js';
 import type { Problem } from '../../core/problem.js';
 import { relayOf } from './publishes.js';
 import { callsOn } from './read.js';
@@ -147,7 +154,10 @@ export function outboxModel(
     polls: polls.filter(({ table }) => tables.includes(table)),
     subscribers: analysis.result.subscribers,
     findings: analysis.result.findings,
-    publishes: [...analysis.result.safe, ...analysis.result.findings.map(({ publish }) => publish)],
+    publishes: [
+      ...otherPublishes(analysis.result).filter(({ reason }) => reason !== 'synchronous'),
+      ...analysis.result.findings.map(({ publish }) => publish),
+    ],
     entityNames: new Set(declared.flatMap(({ isClass, title }) => (isClass ? [title] : []))),
     databases,
     dependencies: new Set(given.dependencies),

@@ -82,7 +82,9 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     ...sharing.changes,
   ]);
   await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file, sharing.notes));
-  const { unresolved, stacks } = analysis.result;
+  const { stacks } = analysis.result;
+  // No wrapper resolves a publish that a library calls.
+  const unresolved = analysis.result.unresolved.filter(({ unpaired }) => unpaired === undefined);
   const guesses = findGuesses(workspace);
   if (options.format === 'json') {
     out.print(JSON.stringify({ file, config, unresolved, guesses }, null, 2));

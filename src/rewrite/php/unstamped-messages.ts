@@ -1,6 +1,6 @@
 /** Messenger's messages that get no EventIdStamp when they are sent. A message that is stored in the outbox always has one. */
 import path from 'node:path';
-import type { Subscriber } from '../../core/finding.js';
+import { otherPublishes, type Subscriber } from '../../core/finding.js';
 import type { Place, Span } from '../../core/place.js';
 import type { ScanResult } from '../../core/report.js';
 import { sourceOf } from '../../frontends/php/syntax.js';
@@ -73,13 +73,15 @@ function findApplications(workspace: Workspace): readonly Placed[] {
     .sort((a, b) => b.root.length - a.root.length);
 }
 
-function findUnstoredDispatches(workspace: Workspace, { findings, safe }: ScanResult): readonly Dispatch[] {
+function findUnstoredDispatches(workspace: Workspace, result: ScanResult): readonly Dispatch[] {
   const stampsByHand = ({ file, start, end }: Span): boolean =>
     workspace.read(file)?.slice(start, end).includes('EventIdStamp') === true;
   const publishes = [
-    ...findings.filter(({ stage }) => stage === 'legacy').map(({ publish, handler }) => ({ ...publish, handler })),
-    ...safe
-      .filter(({ reason }) => !['outbox-store', 'relay', 'retry', 'test'].includes(reason))
+    ...result.findings
+      .filter(({ stage }) => stage === 'legacy')
+      .map(({ publish, handler }) => ({ ...publish, handler })),
+    ...otherPublishes(result)
+      .filter(({ reason }) => !['outbox-store', 'relay', 'retry', 'synchronous', 'test'].includes(reason))
       .map((publish) => ({ ...publish, messageClasses: undefined })),
   ];
   const dispatches = publishes

@@ -93,7 +93,7 @@ function addAncestors(
 /** Constants may refer to each other, even in a cycle. */
 const LONGEST_CHAIN = 8;
 
-/** Returns the string of a literal or class constant. A library's constant is `Class::NAME`, since its value is not known. */
+/** Returns the string of a literal, a class constant or their concatenation. A library's constant is `Class::NAME`, since its value is not known. */
 export function constantText(
   state: InterpreterState,
   file: string,
@@ -101,6 +101,10 @@ export function constantText(
   depth = 0,
 ): string | null {
   if (e?.kind === 'string') return e.value;
+  if (e?.kind === 'template') {
+    const parts = e.parts.map((part) => constantText(state, file, part, depth + 1));
+    return parts.includes(null) ? null : parts.join('');
+  }
   if (e?.kind !== 'member' || e.object.kind !== 'name' || e.object.name.startsWith('$') || depth > LONGEST_CHAIN)
     return null;
   for (const { declaration } of ancestorsByName(state, file, e.object.name).values()) {

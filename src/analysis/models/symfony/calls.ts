@@ -12,6 +12,7 @@ import { projectOf, settingsOf } from './application.js';
 import { callBroker } from './brokers.js';
 import { callBundle } from './bundles.js';
 import { argumentValue, namedService } from './container.js';
+import { noteDispatch } from './dispatches.js';
 import { callConnection, callEntityManager, callQuery, callRegistry, callRepository } from './doctrine.js';
 import { siteOf, toDoubt, toWrite } from './effects.js';
 import { entityNameOf, mayBeEntitySetter, toStaged } from './entities.js';
@@ -140,7 +141,9 @@ export function callUntyped(
 /** Only a bus takes a message that is routed to a transport. Anything else is an event. */
 function dispatchUntyped(state: InterpreterState, frame: Frame, call: Call): Value {
   const { messenger } = settingsOf(state, frame.file);
-  const isRouted = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN).some(
+  const classes = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN);
+  if (classes.length === 0 && call.args.length === 1) noteDispatch(state, frame, call, 'untyped');
+  const isRouted = classes.some(
     (each) =>
       libraryTypeOf(each.name) === 'envelope' ||
       each.ancestors.has(DEFAULT_STAMPS_PROVIDER) ||

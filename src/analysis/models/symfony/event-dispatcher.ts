@@ -1,36 +1,71 @@
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
 import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { constantText } from '../php/classes.js';
+import { findClass } from '../php/classes.js';
 import { projectOf, settingsGap } from './application.js';
 import { deliver, pushOneOf } from './deliveries.js';
 import { toDoubt } from './effects.js';
-import { eventListenersOf } from './listeners.js';
-import { messageClassesOf } from './routing.js';
+import { eventNamesOf, hasHole, HOLE, isTelling, mayBeNamed } from './event-names.js';
+import { eventListenersOf, type Listener } from './listeners.js';
+import { messageClassesOf, type MessageClass } from './routing.js';
+
+export const eventState = modelState(() => ({
+  /** The listeners that a dispatch of the project calls. */
+  called: new Set<Listener>(),
+  /** The listeners that a dispatch under an unresolved name may call, each with the place of one such dispatch. */
+  perhapsCalled: new Map<Listener, string>(),
+}));
+
+const NAME_EVENT = "The event's name is not known here. Pass a constant, or a choice between constants.";
+const TYPE_EVENT = "The event's class is not known here. Declare it, or pass the event's name as a constant.";
 
 /** `dispatch($event, $name)` calls the listeners of the name, or else those of the event's own class. */
 export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call): Value {
   const [event = UNKNOWN, given] = call.args;
   const byName = eventListenersOf(state);
-  const name = given?.kind === 'string' ? given.value : constantText(state, frame.file, call.fact.args[1]);
+  const { called, perhapsCalled } = eventState(state);
   const classes = messageClassesOf(state, frame.file, event);
-  const subjects = name === null ? classes : [{ name, value: event, isGuess: false }];
+  const isNamed = given !== undefined && given.kind !== 'undefined';
+  const names = isNamed ? eventNamesOf(state, frame, call.fact.args[1], given) : classes.length === 0 ? [HOLE] : [];
+  const isVisible = ({ file }: Listener): boolean => projectOf(state).isVisibleFrom(file, frame.file);
+  const matching = (name: string): readonly Listener[] =>
+    [...byName]
+      .flatMap(([subject, listeners]) => (mayBeNamed(name, subject) ? listeners : []))
+      .filter((listener) => isVisible(listener) && mayTake(state, listener, classes));
+  const named = names.filter(isTelling).flatMap((name) => {
+    const all = hasHole(name) ? new Set(matching(name).map(({ subject }) => subject)) : [name];
+    return [...all].map((subject) => ({ name: subject, value: event, isGuess: hasHole(name) }));
+  });
+  // Without a name, or with one that may be null, the event's class is its name.
+  const subjects = !isNamed || names.includes(HOLE) ? [...named, ...classes] : named;
   const arms = subjects.map(({ name: subject, value: message, isGuess }) => {
-    const listeners = (byName.get(subject) ?? []).filter(({ file }) =>
-      projectOf(state).isVisibleFrom(file, frame.file),
-    );
+    const listeners = (byName.get(subject) ?? []).filter(isVisible);
+    for (const listener of listeners) called.add(listener);
     return deliver(state, frame, { bus: 'event-dispatcher', subject, message, listeners, isGuess }, call);
   });
   pushOneOf(frame, arms);
-  // Any listener may run for an event that is not known.
-  if (subjects.length === 0 || (name === null && given !== undefined))
-    pushLeftOut(
-      frame,
-      call,
-      [...byName.values()].flat().map(({ value }) => state.program.functionFact(value.file, value.id)),
-    );
+  const others = names.filter((name) => !isTelling(name)).flatMap(matching);
+  for (const listener of others)
+    if (!perhapsCalled.has(listener)) perhapsCalled.set(listener, `${frame.file}:${call.fact.line}`);
+  pushLeftOut(
+    frame,
+    call,
+    others.map(({ value }) => state.program.functionFact(value.file, value.id)),
+    isNamed ? NAME_EVENT : TYPE_EVENT,
+  );
   const gap = settingsGap(state, frame.file);
   if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'publish', gap));
   return event;
+}
+
+/** A listener that asks for a class of the project takes no event of another class. */
+function mayTake(state: InterpreterState, { value }: Listener, classes: readonly MessageClass[]): boolean {
+  const type = state.program.functionFact(value.file, value.id).parameters[0]?.type;
+  if (classes.length === 0 || type?.kind !== 'reference' || findClass(state, value.file, type.name) === null)
+    return true;
+  return classes.some(
+    ({ value: event, ancestors }) => ancestors.has(type.name) || (event.kind === 'external' && event.isMade !== true),
+  );
 }

@@ -5,12 +5,14 @@ import { projectOf, setProject, type SymfonyProject } from './application.js';
 import { bundleMember, invokeBundle } from './bundles.js';
 import { callMethod, callUntyped, callWrapper, HANDLE_TRAIT, handleThroughTrait } from './calls.js';
 import { injectArguments, serviceValue } from './container.js';
+import { dispatchesOf } from './dispatches.js';
 import { toDoubt } from './effects.js';
 import { noteOwnChange, notePropertyChange } from './entities.js';
 import { entryOf, runsAtEnd } from './entries.js';
 import { construct, wrap } from './envelopes.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { constructNotification } from './mails.js';
+import { findOutsideCaller } from './outside-callers.js';
 import { classesPassedAt, notePassedClasses, watchPorts } from './port-messages.js';
 import { registerSubscribers } from './subscribers.js';
 
@@ -59,6 +61,8 @@ export function symfonyModel(project: SymfonyProject): Model {
     injectArguments,
     entry: entryOf,
     runsAtEnd: (state, fn) => runsAtEnd(state, fn) || null,
+    outsideCaller: findOutsideCaller,
+    dispatches: dispatchesOf,
     conclude: registerSubscribers,
     passedClasses: classesPassedAt,
   };

@@ -12,6 +12,7 @@ import { collect } from '../../interpreter/steps.js';
 import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import { projectOf, settingsGap, settingsOf } from './application.js';
 import { deliver, pushOneOf } from './deliveries.js';
+import { noteDispatch, outcomeOf } from './dispatches.js';
 import { NO_ROUTE, siteOf, toDispatch, toDoubt, toPublish, toTransaction, toWrite } from './effects.js';
 import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
 import { messageHandlersOf, type Listener } from './listeners.js';
@@ -69,6 +70,7 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   const { state, frame, call, settings, bus, envelope } = dispatch;
   const classes = messageClassesOf(state, frame.file, envelope.message);
   const arms = routedArms(dispatch, classes);
+  noteDispatch(state, frame, call, outcomeOf(arms.flat()));
   if (arms.every((arm) => arm.length === 0)) return [];
   const { span } = siteOf(frame, call);
   const site = { style: 'ambient', span, function: frame.home.name } as const;

@@ -1,5 +1,5 @@
 import type { Analysis } from '../../../analysis/analysis.js';
-import { isMail, isStorable, type ResolvedCall } from '../../../core/finding.js';
+import { isMail, isStorable, otherPublishes, type ResolvedCall } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { getOrMake, oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
@@ -16,9 +16,9 @@ const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}
 
 /** What all previews of one scan share. */
 const sharedBy = oncePerObject((analysis: Analysis) => {
-  const { findings, safe } = analysis.result;
+  const { findings } = analysis.result;
   const publishes = findings.filter(isStorable).map(({ publish }) => publish);
-  const unpaired = safe.filter(
+  const unpaired = otherPublishes(analysis.result).filter(
     (each) => !isMail(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
   );
   const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);

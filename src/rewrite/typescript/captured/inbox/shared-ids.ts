@@ -1,5 +1,5 @@
 /** Where two different messages of a subscriber may have one id, so that its inbox would drop the second. */
-import { isForOutbox, type Subscriber } from '../../../../core/finding.js';
+import { isForOutbox, otherPublishes, type Subscriber } from '../../../../core/finding.js';
 import { isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
@@ -30,7 +30,7 @@ interface Publisher {
 }
 
 function publishersOf({ context, project }: Code, { destination, bus }: Subscriber): readonly Publisher[] {
-  const { findings, safe } = context.analysis.result;
+  const { findings } = context.analysis.result;
   // The bindings of a queue of RabbitMQ are not known.
   const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean =>
     (destination === null ? publish.bus === bus : publish.destination === destination) ||
@@ -45,7 +45,7 @@ function publishersOf({ context, project }: Code, { destination, bus }: Subscrib
           !hasIdInBody(project, finding.publish) &&
           (finding.stage === 'legacy' || mayHaveIdOnlyBeside(project, finding)),
       })),
-    ...safe
+    ...otherPublishes(context.analysis.result)
       .filter((publish) => publish.reason === 'no-write' && reaches(publish))
       .map((publish) => ({ ...publish, isRewritten: false, keepsBody: !hasIdInBody(project, publish) })),
   ];

@@ -1,0 +1,73 @@
+import { getOrMake } from '../../../core/memo.js';
+import type { CallFact, Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
+import { expressionsBelow } from '../../../ir/visit.js';
+import type { Node } from '../../domain/effects.js';
+import type { Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { SeenDispatch } from '../../interpreter/model.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
+import { libraryTypeOf } from './library-types.js';
+
+type Outcome = SeenDispatch['outcome'];
+
+const noted = modelState(() => new Map<CallFact, { readonly file: string; readonly outcomes: Set<Outcome> }>());
+
+export function outcomeOf(nodes: readonly Node[]): Outcome {
+  const sends = nodes.filter((node) => node.kind === 'publish');
+  if (sends.length === 0) return 'handled';
+  return sends.every(({ transport }) => transport === 'unknown') ? 'untyped' : 'sent';
+}
+
+/** Notes what became of a message in one run of a dispatch. */
+export function noteDispatch(state: InterpreterState, { file }: Frame, { fact }: Call, outcome: Outcome): void {
+  getOrMake(noted(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
+}
+
+/** Returns every dispatch on a bus of Messenger, those that no run has reached included. */
+export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
+  const toSeen = (file: string, fact: CallFact, outcome: Outcome): SeenDispatch => ({
+    span: spanOf(file, fact),
+    line: fact.line,
+    bus: 'messenger',
+    outcome,
+  });
+  // A wrapper is also run by itself, with a message that is not known: what its callers pass counts first.
+  const run = [...noted(state)].map(([fact, { file, outcomes }]) =>
+    toSeen(file, fact, outcomes.has('sent') ? 'sent' : outcomes.has('handled') ? 'handled' : 'untyped'),
+  );
+  const others = [...state.program.files.values()].flatMap((facts) =>
+    state.isGenerated(facts.file)
+      ? []
+      : facts.functions
+          .filter((fact) => state.slice?.has(fact) !== false || fact.parent !== null)
+          .flatMap(({ body }) => expressionsBelow(body))
+          .flatMap((e) =>
+            e.kind === 'call' && !noted(state).has(e) && isOnBus(facts, e) ? toSeen(facts.file, e, 'not-run') : [],
+          ),
+  );
+  return [...run, ...others];
+}
+
+function isOnBus(facts: FileFacts, { callee }: CallFact): boolean {
+  if (callee.kind !== 'member' || callee.name !== 'dispatch') return false;
+  return declaredTypes(facts, callee.object).some((name) => libraryTypeOf(name) === 'bus');
+}
+
+/** The types with which a property of the class, or a parameter of a function around it, is declared. */
+function declaredTypes({ classes, functions }: FileFacts, receiver: Expression): readonly string[] {
+  if (receiver.kind !== 'name' && receiver.kind !== 'member') return [];
+  const isAround = ({ start, end }: Pick<FunctionFact, 'start' | 'end'>): boolean =>
+    start <= receiver.start && receiver.end <= end;
+  const owners = classes.filter(isAround);
+  const isDeclaring = (fact: FunctionFact): boolean =>
+    receiver.kind === 'name' ? isAround(fact) : owners.some(({ constructorId }) => constructorId === fact.id);
+  const fields = receiver.kind === 'name' ? [] : owners.flatMap((each) => each.fields);
+  return [
+    ...fields.filter(({ name }) => name === receiver.name),
+    ...functions
+      .filter(isDeclaring)
+      .flatMap(({ parameters }) => parameters)
+      .filter(({ binding }) => binding.kind === 'name' && binding.name === receiver.name),
+  ].flatMap(({ type }) => type?.name ?? []);
+}
