@@ -213,6 +213,12 @@ describe('a queued mail', () => {
     expect([reasons.map(({ code }) => code), changes]).toEqual([['no-codemod'], []]);
   });
 
+  it('leaves a quiet scope to the message before it', async () => {
+    const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
+    expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toContain('quiet()->dualPublish([OrderPaid::class]');
+  });
+
   it.each([`${SEND} ${SEND_MAIL}`, `${SEND_MAIL} ${SEND}`])(
     'lets its handler go through the stages: %s',
     async (sends) => {
@@ -227,4 +233,18 @@ describe('a queued mail', () => {
       expect(shop.read('Subject')).toBe(before);
     },
   );
+});
+
+describe("ResetPasswordBundle's token", () => {
+  const members = 'private \\SymfonyCasts\\Bundle\\ResetPassword\\ResetPasswordHelperInterface $reset;';
+  const TOKEN = '$token = $this->reset->generateResetToken($order);';
+
+  it.each([
+    ['alone', TOKEN, /dualPublish\([^]*generateResetToken[^]*dispatch/],
+    ['after a flush', `${FLUSH} ${TOKEN}`, /'last-write'[^]*generateResetToken[^]*dispatch/],
+  ])('is a write that the scope holds: %s', async (_, writes, scope) => {
+    const shop = open({ name: '', members, body: `${writes} ${SEND}`, outcome: '' }, 'dual-publish');
+    expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toMatch(scope);
+  });
 });
