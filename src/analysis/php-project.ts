@@ -46,12 +46,16 @@ function declaredClass(file: string, text: string): string {
   return `${namespace === undefined ? '' : `${namespace}\\`}${posix.basename(file, '.php')}`;
 }
 
+const OF_BUNDLE = /(?:^|\/)(?:Resources\/config|DependencyInjection)\//;
+
 /** The applications of a project: each folder with a composer.json and Symfony's configuration. */
 export function readApplications(workspace: Workspace): readonly SymfonySettings[] {
   const roots = findComposerManifests(workspace).map(({ root }) => root);
   const all = (roots.length === 0 ? ['.'] : roots).map((root) => readSymfonySettings(workspace, root));
   const configured = all.filter(({ files, problems }) => files.length + problems.length > 0);
-  return configured.length > 0 ? configured : all.slice(0, 1);
+  // A bundle with a composer.json of its own runs in an application, with that one's routing.
+  const booted = configured.filter(({ files }) => files.length === 0 || !files.every((file) => OF_BUNDLE.test(file)));
+  return [booted, configured].find((each) => each.length > 0) ?? all.slice(0, 1);
 }
 
 interface Parts {

@@ -1,5 +1,6 @@
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { autoloaded } from '../../workspace/composer.js';
 import { findFiles } from './glob.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import { findKernelClasses, type KernelClass } from './kernel-classes.js';
@@ -33,7 +34,7 @@ export function findKernels(workspace: Workspace, root: string): readonly Kernel
     .map((file) => joinPath(file, '../..'))
     .filter((folder) => folder !== root);
   const extensions = own.filter((file) => /\/DependencyInjection\/\w+Extension\.php$/.test(file));
-  const shared = [...bundleFiles(own, extensions), ...conventionalFiles(workspace, root)];
+  const shared = [...bundleFiles(workspace, own, extensions), ...conventionalFiles(workspace, root)];
   const classes = findKernelClasses(workspace, root, own).map((each) =>
     describeClass(workspace, root, each, nested.findLast((folder) => isInFolder(each.file, folder)) ?? root),
   );
@@ -102,24 +103,35 @@ function describeClass(workspace: Workspace, root: string, { file, lineage }: Ke
   };
 }
 
-/** Leaves out dependencies, tests, and the projects of other composer.json files. */
+/** Leaves out dependencies, tests, and the projects of other composer.json files, but for packages that this one autoloads. */
 function ownFiles(workspace: Workspace, root: string): readonly string[] {
   const files = applicationFiles(workspace, root).filter((file) => {
     const relative = root === '.' || !isInFolder(file, root) ? file : file.slice(root.length + 1);
     return !/^var\/|(?:^|\/)Tests\//.test(relative) && !isOfTests(relative);
   });
+  const loaded = autoloaded(workspace, root).filter(({ folder }) => folder !== root);
+  const isPackage = (project: string): boolean =>
+    loaded.some(({ folder }) => isInFolder(project, folder) || isInFolder(folder, project)) &&
+    conventionalFiles(workspace, project).length === 0;
   const projects = files
     .filter((file) => file.endsWith('/composer.json'))
     .map((file) => joinPath(file, '..'))
-    .filter((folder) => folder !== root);
+    .filter((folder) => folder !== root && !isPackage(folder));
   return files.filter((file) => !projects.some((project) => isInFolder(file, project)));
 }
 
 /** The services of the project's own bundles, which the application's configuration overrides. */
-function bundleFiles(files: readonly string[], extensions: readonly string[]): readonly string[] {
+function bundleFiles(workspace: Workspace, files: readonly string[], extensions: readonly string[]): readonly string[] {
   const bundles = new Set(extensions.map((file) => joinPath(file, '../..')));
   const servicesFile = /^(.*)\/Resources\/config\/services(?:\/[^/]+)?\.(?:php|xml|ya?ml)$/;
-  return files.filter((file) => bundles.has(servicesFile.exec(file)?.[1] ?? ''));
+  const named = new Set(
+    extensions.flatMap((file) =>
+      [...(workspace.read(file) ?? '').matchAll(/->load\(\s*['"]([\w./-]+\.(?:php|ya?ml))['"]/g)].flatMap(
+        ([, name = '']) => ['Resources/config', '../config'].map((folder) => joinPath(file, '../..', folder, name)),
+      ),
+    ),
+  );
+  return files.filter((file) => named.has(file) || bundles.has(servicesFile.exec(file)?.[1] ?? ''));
 }
 
 function conventionalFiles(

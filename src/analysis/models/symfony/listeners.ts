@@ -8,7 +8,7 @@ import { instanceOf } from '../../interpreter/instances.js';
 import { methodOf } from '../../interpreter/members.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { ClassRef } from '../../symbols/program.js';
-import { concreteClassesOf, constantText } from '../php/classes.js';
+import { concreteClassesOf, constantText, constantValue } from '../php/classes.js';
 import { priorityText } from './api-platform.js';
 import { projectOf } from './application.js';
 import { EVENT_LISTENER, EVENT_SUBSCRIBER, MESSAGE_HANDLER, tagsOf } from './tags.js';
@@ -133,14 +133,32 @@ export function listedSubjects(state: InterpreterState, ref: ClassRef, name: str
       for (const { name: key, key: computed, value } of e.properties) add(key ?? text(computed), value);
     if (e?.kind === 'array') for (const item of e.items) add(text(item));
   };
-  for (const step of fact.body) if (step.kind === 'return' || step.kind === 'declare') addAll(step.value);
-  visitSteps(fact.body, (e) => {
-    if (e.kind === 'await')
-      add(text(e.of.kind === 'other' ? e.of.parts[0] : e.of), e.of.kind === 'other' ? e.of.parts[1] : undefined);
-    // `$events[OrderPlaced::class] = 'onOrderPlaced';`
-    if (e.kind === 'call' && e.args.length === 3 && e.callee.kind === 'name' && e.callee.name.startsWith('('))
-      add(text(e.args[2]), e.args[1]);
-  });
+  /** The names in a list, which may be a constant. */
+  const namesIn = (e: Expression | null | undefined): readonly (string | null)[] => {
+    const list = constantValue(state, method.file, e ?? undefined);
+    return (
+      list?.kind === 'array' ? list.items : list?.kind === 'object' ? list.properties.map(({ value }) => value) : []
+    ).map(text);
+  };
+  for (const step of fact.body)
+    if (step.kind === 'return' || step.kind === 'declare')
+      addAll(constantValue(state, method.file, step.value ?? undefined) ?? null);
+  for (const step of fact.body) {
+    const loop =
+      step.kind === 'loop' && step.binding?.kind === 'name' ? { item: step.binding.name, over: step.over } : null;
+    const addEach = (key: Expression | undefined, value?: Expression): void => {
+      for (const subject of key?.kind === 'name' && key.name === loop?.item ? namesIn(loop.over) : [text(key)])
+        add(subject, value);
+    };
+    visitSteps([step], (e) => {
+      if (e.kind === 'await')
+        addEach(e.of.kind === 'other' ? e.of.parts[0] : e.of, e.of.kind === 'other' ? e.of.parts[1] : undefined);
+      if (e.kind !== 'call' || e.callee.kind !== 'name') return;
+      // `$events[OrderPlaced::class] = 'onOrderPlaced';`
+      if (e.args.length === 3 && e.callee.name.startsWith('(')) addEach(e.args[2], e.args[1]);
+      if (e.callee.name === 'array_fill_keys()') for (const subject of namesIn(e.args[0])) add(subject, e.args[1]);
+    });
+  }
   return listed;
 }
 
