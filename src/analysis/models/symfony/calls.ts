@@ -74,11 +74,6 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
         : null;
     case 'transport':
       return call.method === 'send' ? sendToTransport(state, frame, receiver.token, call) : null;
-    case 'password-reset':
-      // It saves the request through a repository that flushes.
-      if (call.method === 'generateResetToken')
-        frame.nodes.push(toWrite(siteOf(frame, call), 'flush', 'ResetPasswordRequest'));
-      return null;
     case 'mailer':
     case 'notifier':
     case 'chatter':

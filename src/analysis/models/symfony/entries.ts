@@ -69,7 +69,7 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     receiver: null,
     isHooked: true,
   });
-  const hook = bundleFlushOf(state, key, ref, fact);
+  const hook = bundleFlushOf(state, key, { ref, method: fact.name ?? '' });
   if (hook !== undefined && (hook.order === 'after' || !alwaysFlushes(nodes))) {
     const isPerhaps = hook.isPerhaps === true;
     const flush = { ...writeAs(hook.operation), ...(isPerhaps && { isPerhaps }) };
@@ -102,13 +102,12 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
 function bundleFlushOf(
   state: InterpreterState,
   key: string,
-  ref: ClassRef,
-  fact: FunctionFact,
+  { ref, method }: { readonly ref: ClassRef; readonly method: string },
 ): FlushAround | undefined {
   const listeners = listenersByFunction(state).get(key) ?? [];
   const order = listeners.map((each) => orderToApiWrite(state, each)).find((each) => each !== null);
   if (order !== undefined) return { order, operation: flushOf(apiPlatform) };
-  return findFlushAround(state, { ref, method: fact.name ?? '', events: listeners.map(({ subject }) => subject) });
+  return findFlushAround(state, { ref, method, events: listeners.map(({ subject }) => subject) });
 }
 
 /** Whether Symfony calls a method when a request, a command or the handling of a message has ended. */

@@ -56,7 +56,6 @@ const TYPES = {
     'Symfony\\Component\\Messenger\\Transport\\TransportInterface',
     'Symfony\\Component\\Messenger\\Transport\\Sender\\SenderInterface',
   ],
-  'password-reset': ['SymfonyCasts\\Bundle\\ResetPassword\\ResetPasswordHelperInterface'],
   mailer: [
     'Symfony\\Component\\Mailer\\MailerInterface',
     'Sylius\\Component\\Mailer\\Sender\\SenderInterface',

@@ -135,7 +135,6 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (ofBundle !== null) return ofBundle;
   const isDoctrine = isOfDoctrine(call, resolved);
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
-  if (name === 'generateResetToken' && resolved?.effects.write === true) return ['flush-and-listeners'];
   if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))
     return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
   const control = isDoctrine ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
