@@ -9,6 +9,7 @@ import { cutOver, gatesFor, inboxes, relayStable, relaySubscribers, type Gate } 
 import type { Block, Item, Line } from './document.js';
 import { audienceOf } from './event-map.js';
 import type { HandlerState } from './handlers.js';
+import { MAIL_ADVICE } from './mails.js';
 import { code, text } from './markdown.js';
 import { storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
@@ -50,6 +51,7 @@ export function checklist(input: ChecklistInput): readonly Block[] {
     ),
     section('events', 'Events'),
     ...events.map((event) => eventBlock(event, input)),
+    ...mailBlocks(facts),
     guard(input),
   ];
 }
@@ -321,6 +323,17 @@ function inboxLines(
     { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: bearsCopies(subscriber) },
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),
   ];
+}
+
+/** A mail leaves the list once the scan no longer finds it. */
+function mailBlocks({ mails }: ProjectFacts): readonly Block[] {
+  if (mails.length === 0) return [];
+  const items = mails.map(({ handler, kind, message, file }) => ({
+    text: `${code(handler)} · ${kind} · ${code(message)} · ${code(file)}`,
+    done: false,
+  }));
+  const intro = `Change these by hand; no stage or gate waits for them. ${MAIL_ADVICE}`;
+  return [{ key: 'mails', lines: ['## Mails and notifications', '', intro, '', ...items] }];
 }
 
 function guard({ hasBaseline, notRead = null }: ChecklistInput): Block {

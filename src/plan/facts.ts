@@ -18,7 +18,8 @@ import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../check/schema/operations/figures.js';
 import { findConnectorTypes } from './connector.js';
-import { handlersOf, type HandlerState } from './handlers.js';
+import { handlersOf, mailHandlersOf, type HandlerState } from './handlers.js';
+import { toQueuedMails, type QueuedMail } from './mails.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import type { ProofState } from './proofs.js';
@@ -62,6 +63,8 @@ export interface ProjectFacts {
   readonly services: readonly ServiceFacts[];
   /** Most painful first. */
   readonly handlers: readonly HandlerState[];
+  /** The findings that are changed by hand. No stage or gate reads them. */
+  readonly mails: readonly QueuedMail[];
   /** Those of this repository. A handler's own list also has the external ones. */
   readonly subscribers: readonly Subscriber[];
   /** Those of other repositories. */
@@ -123,6 +126,7 @@ export function factsOf({
       subscribers: result.subscribers.filter(({ file }) => serviceOf(services, file)?.name === service.name),
     })),
     handlers,
+    mails: mailHandlersOf(result, services).flatMap(toQueuedMails),
     subscribers: result.subscribers,
     externalSubscribers,
     subscriberArgs: subscriberFiles.length === 0 ? [] : ['--subscribers', ...subscriberFiles],

@@ -5,6 +5,7 @@ import type { NextCommand, Overview, ServiceRow } from '../core/overview.js';
 import { eventMapOf } from './event-map.js';
 import type { ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
+import { countMails } from './mails.js';
 import { nextSteps, type Progress } from './next.js';
 
 /** `mapSize`: the most handlers, and the most events, that the map may have. */
@@ -18,7 +19,7 @@ export function overviewOf(progress: Progress, mapSize: number): Overview {
   };
 }
 
-function risksOf({ handlers }: ProjectFacts): readonly string[] {
+function risksOf({ handlers, mails }: ProjectFacts): readonly string[] {
   // A handler with both kinds of finding counts twice, as in the scan's summary.
   const countOf = (wanted: FindingKind): number =>
     handlers.filter(({ findings }) => findings.some(({ kind, stage }) => kind === wanted && stage === 'legacy')).length;
@@ -32,7 +33,7 @@ function risksOf({ handlers }: ProjectFacts): readonly string[] {
   const sentences = risks
     .filter(([count]) => count > 0)
     .map(([count, noun, risk]) => `${count} ${noun}${count === 1 ? '' : 's'} ${risk}`);
-  if (sentences.length > 0) return sentences;
+  if (sentences.length + mails.length > 0) return [...sentences, ...countMails(mails)];
   return [
     handlers.length === 0 ? 'The scan found no handler to migrate.' : 'Every handler stores its events in the outbox.',
   ];

@@ -1,5 +1,6 @@
 import { invocation } from '../core/invocation.js';
 import { gateFor } from '../plan/gates.js';
+import { countMails } from '../plan/mails.js';
 import { PROTECTED, type StepId } from '../plan/next.js';
 import { isAtRest, isSecondHalfOptional, SECOND_HALF } from '../plan/recovery.js';
 import { count } from '../report/figures.js';
@@ -103,6 +104,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
       : [
           `${count(refused.length, 'handler or subscriber needs', 'handlers or subscribers need')} a change by hand. '${invocation} explain <name>' says why.`,
         ]),
+    ...countMails(facts.mails),
   ];
   const resume = `Run '${commandLine({ args: [...flags, ...facts.subscriberArgs] })}' to resume.`;
   const limits = limitsOf(view);

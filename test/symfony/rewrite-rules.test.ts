@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { entity } from './accounts.js';
 import { Shop, shopFiles } from './rewrites.js';
 import { base, check, checkClosed, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
@@ -217,6 +218,26 @@ describe('a queued mail', () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
     expect(shop.read('Subject')).toContain('quiet()->dualPublish([OrderPaid::class]');
+  });
+
+  it('is listed by status and plan, beside the stage and the gates of its handler', async () => {
+    const report = async (sends: string) => {
+      // Without an address, `status` connects to no database.
+      const files = { ...MAIL.files, '.env': (base['.env'] ?? '').replace(/^DATABASE_URL=.*$/m, '') };
+      const shop = open({ name: '', ...MAIL, files, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
+      const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder })).stdout;
+      const { handlers, mails } = JSON.parse(await run('status', '--format', 'json'));
+      return { run, mails, handler: handlers.find(({ name }) => name === 'Subject.run') };
+    };
+    const alone = await report(SEND_MAIL);
+    expect(alone.handler).toBeUndefined();
+    expect(alone.mails).toMatchObject([{ handler: 'Subject.run', kind: 'lost-event', message: 'SendEmailMessage' }]);
+    expect(await alone.run('status')).toMatch(/by hand +Subject\.run[^]*outbox-only\. 1 queued mail/);
+    expect(await alone.run('plan', '--dry-run')).toMatch(/- 1 queued mail[^]*- \[ \] `Subject\.run` · lost-event/);
+
+    const [both, plain] = [await report(`${SEND} ${SEND_MAIL}`), await report(SEND)];
+    expect([both.mails.length, plain.mails, plain.handler.stage]).toEqual([1, undefined, 'legacy']);
+    expect(both.handler).toEqual(plain.handler);
   });
 
   it.each([`${SEND} ${SEND_MAIL}`, `${SEND_MAIL} ${SEND}`])(

@@ -14,6 +14,7 @@ import {
 import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
+import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextLine, nextSteps, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
@@ -45,13 +46,26 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
     ...externalLines(facts, style),
     ...handlerLines(facts, style),
+    ...mailLines(facts, style),
     ...subscriberCounts(facts),
-    counts(facts.handlers),
+    [counts(facts.handlers), ...countMails(facts.mails)].join(' '),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
     ...(isSecondHalfOptional(facts) && !hasProblem ? [PROTECTED] : []),
-    nextLine(progress) ??
-      (facts.handlers.every(({ stage }) => stage === 'outbox-only') ? 'Nothing is left to do here.' : noStep),
+    nextLine(progress) ?? lastLine(facts),
   ].join('\n');
+}
+
+function lastLine({ handlers, mails }: ProjectFacts): string {
+  if (handlers.some(({ stage }) => stage !== 'outbox-only')) return noStep;
+  return mails.length === 0 ? 'Nothing is left to do here.' : 'Only the changes by hand are left.';
+}
+
+function mailLines({ mails }: ProjectFacts, style: TextStyle): readonly string[] {
+  if (mails.length === 0) return [];
+  const lines = mails.map(
+    (mail) => `  ${pad('by hand', 13)} ${printable(`${mail.handler}  ${mail.message}  ${mail.file}:${mail.line}`)}`,
+  );
+  return [style.bold('mails and notifications'), ...lines, `  ${MAIL_ADVICE}`, ''];
 }
 
 function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly string[] {
@@ -284,6 +298,7 @@ export function toJsonStatus(progress: Progress): object {
             cause,
           })),
         }),
+    ...(facts.mails.length === 0 ? {} : { mails: facts.mails }),
     handlers: facts.handlers.map((handler) => ({
       file: handler.file,
       line: handler.line,
