@@ -22,6 +22,9 @@ const CHECK_ROUTES =
 /** Nest calls these when the application starts or stops, with no write of its own. */
 const LIFECYCLE = /^(?:onModule(?:Init|Destroy)|(?:on|before)Application(?:Bootstrap|Shutdown))$/;
 
+/** Frameworks that run where there is no database. */
+const OF_BROWSERS = /^(?:@angular\/|(?:react|preact|vue|lit)(?:\/|$))/;
+
 /** Types through which no package calls a method after a write. */
 const NO_CALLER = /^(?:EventEmitter\d?|OnModule(?:Init|Destroy)|(?:On|Before)Application(?:Bootstrap|Shutdown))$/;
 
@@ -91,7 +94,12 @@ function findLibraryType(state: InterpreterState, file: string, fact: FunctionFa
       ...program.classFact(ref).interfaces.map((each) => program.lookup(ref.file, each.name)),
     ];
     for (const type of above)
-      if (type?.kind === 'external' && !catalog.isStore(type.module) && !NO_CALLER.test(type.name))
+      if (
+        type?.kind === 'external' &&
+        !catalog.isStore(type.module) &&
+        !OF_BROWSERS.test(type.module) &&
+        !NO_CALLER.test(type.name)
+      )
         return `may be called by '${type.module}', whose type its class extends or implements`;
   }
   return null;
