@@ -183,6 +183,11 @@ const sylius: Bundle = {
       /^\$resourceUpdateHandler$/,
       'Sylius\\Bundle\\ResourceBundle\\Controller\\ResourceUpdateHandlerInterface',
     ],
+    [
+      SYLIUS_CONTROLLER,
+      /^\$resourceDeleteHandler$/,
+      'Sylius\\Bundle\\ResourceBundle\\Controller\\ResourceDeleteHandlerInterface',
+    ],
   ],
   services: [[/^sylius\.manager\./, ENTITY_MANAGER]],
   advice:
@@ -198,10 +203,12 @@ export const syliusResources: Bundle = {
   ],
 };
 
+const FOS_MANAGER = /^FOS\\UserBundle\\\w+\\(?:User|Group)Manager(?:Interface)?$/;
+
 const fosUser: Bundle = {
   name: 'FOSUserBundle',
   hooks: [
-    { order: 'before', names: /(?:^fos_user\.|\\FOSUserEvents::)[\w.]+[._](?:success|confirm)$/i },
+    { order: 'before', names: /(?:^fos_user\.|\\FOSUserEvents::)[\w.]+[._](?:success|confirm|request)$/i },
     {
       order: 'after',
       names:
@@ -209,11 +216,8 @@ const fosUser: Bundle = {
     },
   ],
   writes: [
-    {
-      types: /^FOS\\UserBundle\\\w+\\(?:User|Group)Manager(?:Interface)?$/,
-      methods: /^(?:update|delete)(?:User|Group)$/,
-      flushFlag: 1,
-    },
+    { types: FOS_MANAGER, methods: /^update(?:User|Group)$/, flushFlag: 1 },
+    { types: FOS_MANAGER, methods: /^delete(?:User|Group)$/ },
   ],
   services: [[/^fos_user\.user_manager$/, 'FOS\\UserBundle\\Model\\UserManagerInterface']],
   advice: "Dispatch in a controller of your own, after its call of 'updateUser'",
@@ -222,6 +226,7 @@ const fosUser: Bundle = {
 const resetPassword: Bundle = {
   name: 'ResetPasswordBundle',
   hooks: [],
+  // The two that remove run a DQL DELETE. They count as a flush here, though they leave changed entities unsaved.
   writes: [
     {
       types: /^SymfonyCasts\\Bundle\\ResetPassword\\ResetPasswordHelper(?:Interface)?$/,
@@ -237,8 +242,8 @@ const vichUploader: Bundle = {
   name: 'VichUploaderBundle',
   hooks: [
     { order: 'before', names: /^(?:vich_uploader\.|Vich\\.*\\Events::)(?:pre|post)_upload$/i },
-    // The file of a removed entity goes in `postFlush`.
-    { order: 'after', names: /^(?:vich_uploader\.|Vich\\.*\\Events::)(?:pre|post)_remove$/i },
+    // The file of a removed entity goes in `postFlush`. One that is replaced, or deleted by a form, goes before the commit.
+    { order: 'after', names: /^(?:vich_uploader\.|Vich\\.*\\Events::)(?:pre|post)_remove$/i, isPerhaps: true },
   ],
   writes: [],
   advice: "Dispatch in a Doctrine listener of the entity, such as 'postUpdate' or 'postRemove'",
