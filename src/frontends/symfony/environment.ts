@@ -31,23 +31,31 @@ export function readEnvironment(workspace: Workspace, folders: readonly string[]
   for (const folder of folders) {
     const read = (name: string): string | null => workspace.read(joinPath(folder, name));
     readDotenv(read('.env') ?? read('.env.dist') ?? '', variables);
-    readDotenv(read('.env.prod') ?? '', variables);
+    const production = readDotenv(read('.env.prod') ?? '', variables);
     const composeFiles = findFiles(workspace, joinPath(folder, '{docker-,}compose*.{yaml,yml}'));
     for (const file of composeFiles.filter((each) => !/(?:dev|test|ci|override|local)[^/]*$/.test(each))) {
       // A real variable wins over the `.env` files.
       readCompose(workspace.read(file) ?? '', variables, /prod[^/]*$/.test(file) ? variables : examples);
     }
+    // `sync://` in `.env` lets developers work without the broker that the containers get.
+    for (const [name, value] of examples)
+      if (variables.get(name)?.startsWith('sync://') === true && !production.includes(name)) variables.set(name, value);
     for (const name of EXAMPLE_FILES.toReversed()) readDotenv(read(name) ?? '', examples);
   }
+  // This transport delivers nothing, so production has another value.
+  for (const values of [variables, examples])
+    for (const [name, value] of values) if (value.startsWith('in-memory://')) values.delete(name);
   return { variables, examples };
 }
 
 const ASSIGNMENT = /^[ \t\uFEFF]*(?:export[ \t]+)?([A-Za-z_]\w*)=(?:"((?:[^"\\]|\\[^])*)"|'([^']*)'|(\S*))/gm;
 
-function readDotenv(text: string, variables: Map<string, string>): void {
-  for (const [, name = '', quoted, literal, plain = ''] of text.matchAll(ASSIGNMENT)) {
+/** Returns the names that it has set. */
+function readDotenv(text: string, variables: Map<string, string>): readonly string[] {
+  return [...text.matchAll(ASSIGNMENT)].map(([, name = '', quoted, literal, plain = '']) => {
     variables.set(name, literal ?? expand(quoted ?? plain, variables));
-  }
+    return name;
+  });
 }
 
 const COMPOSE_VARIABLE = /^[ \t]+(?:-[ \t]+["']?([A-Z_][A-Z\d_]*)=|([A-Z_][A-Z\d_]*):[ \t]+["']?)([^\s"']+)/gm;
