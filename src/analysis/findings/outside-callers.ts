@@ -10,12 +10,16 @@ import type { InterpreterState } from '../interpreter/state.js';
 import { busState } from '../models/bus/state.js';
 import { middlewareState } from '../models/middleware/middlewares.js';
 import { findHook } from '../models/orm/hooks.js';
+import { earlierWriters } from './earlier-handlers.js';
 import type { EntryWalk } from './findings.js';
+import { describeVendorEvent, listenersOnWay } from './vendor-events.js';
 
 /** Returns a hint if code that is not followed may write and then lead to a publish; undefined if all callers are known. */
 export type FindOutsideCaller = (entry: EntryWalk, publish: Occurrence<PublishEffect>) => string | undefined;
 
 const CHECK_CALLER = 'If that caller writes to the database before or after it, this is a dual write.';
+const CHECK_EMITTER = 'If that code writes to the database before or after it, this is a dual write.';
+const CHECK_MIDDLEWARE = 'If the message is about that write, this is a dual write: do both in one handler.';
 const CHECK_ROUTES =
   'If one of them writes what the message is about, this is a dual write: publish in that handler instead.';
 
@@ -42,18 +46,27 @@ export function outsideCallers(state: InterpreterState, entries: readonly EntryW
     if (entry === 'subscriber') return findEmitter(state, ref.file, fact, emitted);
     return entry === 'unknown' ? findLibraryType(state, ref.file, fact) : null;
   });
+  const findEarlierWriter = earlierWriters(state, entries);
   return (entry, { stack, effect }) => {
     const refs = [entry.ref, ...stack.map(({ callee }) => callee)];
     const sites = [...stack, effect].map(({ span }) => span);
+    const listeners = listenersOnWay(state, refs, sites);
+    const isAtEnd = listeners.some(
+      ({ isOfRequest, event }) => isOfRequest && (event === 'finish' || event === 'close'),
+    );
     for (const ref of refs) {
       const caller = ofModel(ref) ?? (ref === entry.ref ? ofEntry(entry) : null);
       if (caller !== null) return `'${ref.name}' ${caller}. ${CHECK_CALLER}`;
       // What a middleware publishes for one route has that route as its caller.
       const isForRoute = entry.entry === 'http' && ref !== entry.ref;
-      if (state.isJavaScript && !isForRoute && runsAfterHandlers(state, ref, sites))
+      if (state.isJavaScript && !isForRoute && runsAfterHandlers(state, ref, { sites, isAtEnd }))
         return `This publish of a middleware runs after the handlers behind it. ${CHECK_ROUTES}`;
+      const writer = state.isJavaScript ? findEarlierWriter(ref) : null;
+      if (writer !== null)
+        return `'${ref.name}' runs behind the middleware in ${writer.file}:${writer.line}, which may write. ${CHECK_MIDDLEWARE}`;
     }
-    return undefined;
+    const event = listeners.map((each) => describeVendorEvent(state, each)).find((each) => each !== null);
+    return event === undefined ? undefined : `${event} ${CHECK_EMITTER}`;
   };
 }
 
@@ -105,8 +118,12 @@ function findLibraryType(state: InterpreterState, file: string, fact: FunctionFa
   return null;
 }
 
-/** Whether one of the calls that lead to a publish stands where a middleware has let the handlers run. */
-function runsAfterHandlers(state: InterpreterState, { file, span }: FunctionRef, sites: readonly Span[]): boolean {
+/** Whether one of the calls that lead to a publish stands where a middleware has let the handlers run. `isAtEnd`: they pass a listener of the response's end. */
+function runsAfterHandlers(
+  state: InterpreterState,
+  { file, span }: FunctionRef,
+  { sites, isAtEnd }: { readonly sites: readonly Span[]; readonly isAtEnd: boolean },
+): boolean {
   const fact = state.program.functionAt(span);
   if (fact == null) return false;
   const own = sites.filter((site) => site.file === file && fact.start <= site.start && site.end <= fact.end);
@@ -118,14 +135,16 @@ function runsAfterHandlers(state: InterpreterState, { file, span }: FunctionRef,
   const next = behind === 'next' && second?.kind === 'name' ? second.name : 'next';
   const takesNext = fact.parameters.some(({ binding }) => binding.kind === 'name' && binding.name === next);
   if (!takesNext && behind === undefined) return false;
+  if (isAtEnd && behind !== undefined) return true;
   const isAfter = (call: CallFact): boolean => {
     const { callee, args, awaited, returned, start, end } = call;
     if (callee.kind === 'name' && callee.name === next)
       return (
-        awaited &&
-        (returned !== true || behind === 'next') &&
-        state.calls.get(call)?.callee.kind !== 'project' &&
-        own.some((site) => site.start >= end)
+        (isAtEnd && args.length === 0 && state.calls.get(call)?.callee.kind !== 'project') ||
+        (awaited &&
+          (returned !== true || behind === 'next') &&
+          state.calls.get(call)?.callee.kind !== 'project' &&
+          own.some((site) => site.start >= end))
       );
     const [event] = args;
     const isEnd = typeof behind === 'object' && event?.kind === 'string' && behind.includes(event.value);

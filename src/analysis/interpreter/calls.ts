@@ -26,6 +26,7 @@ import { globalName } from './globals.js';
 import { callInGroup } from './groups.js';
 import { invoke } from './invoke.js';
 import { spreadOut } from './language-calls.js';
+import { noteListeners } from './listeners.js';
 import { memberValue } from './members.js';
 import { callModel } from './model.js';
 import { byItsName } from './named-calls.js';
@@ -150,7 +151,8 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   runDescribed(state, frame, fact, { args: start, call: before });
   frame.reads = frame.reads || readsBefore;
   frame.registers = registered;
-  if (isRegistration && method !== 'use') noteNext(state, args);
+  if (isRegistration) noteNext(state, method, args);
+  if (state.isJavaScript) noteListeners(state, call, { object: receiver === null ? target : object, outcomes });
   const value = union(...outcomes.map((outcome) => outcome.value));
   return isRegistration && value.kind === 'unknown' ? object : value;
 }

@@ -28,6 +28,8 @@ export function createState(project: Project): InterpreterState {
     transactions: new Map(),
     calls: new Map(),
     handedOver: new Map(),
+    listeners: new Map(),
+    handlerLists: new Map(),
     runAtEnd: new Set(),
     notRun: new Map(),
     owners: new Map(),

@@ -1,5 +1,7 @@
 import { alternatives, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
+import { closureKey } from './closures.js';
+import { ROUTE_METHODS } from './named-calls.js';
 import type { InterpreterState } from './state.js';
 
 /** What a handler calls the one that comes behind it. */
@@ -9,11 +11,18 @@ const NEXT = 'next';
 const ANY_OF_THEM: Value = { kind: 'unknown' };
 
 /** Notes who comes behind whom where a request has several handlers, `app.post('/orders', save, tell)`: the first calls the second by `next()`. One that stands in several such lists has no one that it calls. */
-export function noteNext({ handlers, program }: InterpreterState, args: readonly Value[]): void {
+export function noteNext(
+  { handlers, handlerLists, program }: InterpreterState,
+  method: string | null,
+  args: readonly Value[],
+): void {
   const chain = args
     .flatMap(alternatives)
     .flatMap((arg) => (arg.kind === 'array' ? arg.items : [arg]))
     .filter((arg): arg is FunctionValue => arg.kind === 'function');
+  if (chain.length > 1 && ROUTE_METHODS.has(method ?? ''))
+    handlerLists.set(chain.map((each) => closureKey(each)).join(' '), chain);
+  if (method === 'use') return;
   for (const [index, { file, id }] of chain.slice(0, -1).entries()) {
     const at = program
       .functionFact(file, id)

@@ -168,7 +168,8 @@ function isOpen({ catalog }: InterpreterState, value: Value): boolean {
   return value.kind === 'unknown' || (module !== undefined && (FRAMEWORKS.has(module) || catalog.isForeign(module)));
 }
 
-function packageOf(value: Value): string | undefined {
+/** The package that a value comes from, if that is known. */
+export function packageOf(value: Value): string | undefined {
   return value.kind === 'external' || value.kind === 'symbol'
     ? value.module
     : value.kind === 'unknown'

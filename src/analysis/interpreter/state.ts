@@ -14,6 +14,7 @@ import type { AsyncContextState } from './async-context.js';
 import type { Account } from './budget.js';
 import type { DependencyRecorder } from './dependencies.js';
 import type { Failure } from './internal-errors.js';
+import type { Listening } from './listeners.js';
 import type { Methods } from './model-methods.js';
 import type { Model } from './model.js';
 import type { Part } from './partial.js';
@@ -121,6 +122,10 @@ interface Calls {
   readonly handedOver: Map<string, FunctionValue>;
   /** The keys of functions that listen to the end of a response. */
   readonly runAtEnd: Set<string>;
+  /** Functions that listen to an emitter that is not the project's. */
+  readonly listeners: Map<FunctionFact, Listening>;
+  /** The handlers that one call registers, in their order: `app.post('/orders', save, tell)`. */
+  readonly handlerLists: Map<string, readonly FunctionValue[]>;
   /** Every closure that was created. Null once it has run. */
   readonly notRun: Map<FunctionFact, FunctionValue | null>;
   /** Functions that ran for one case of a `switch` over event types, and may have code for others. */

@@ -36,7 +36,8 @@ export function followRoutes(state: InterpreterState): Followed[] {
   });
 }
 
-function isForErrors({ program }: InterpreterState, { routing, value }: Layer): boolean {
+/** Whether a middleware runs only after an error. */
+export function isForErrors({ program }: InterpreterState, { routing, value }: Layer): boolean {
   return routing.behind !== 'all' && program.functionFact(value.file, value.id).parameters.length === OF_ERRORS;
 }
 
