@@ -26,7 +26,13 @@ export interface Range {
 export type Expression =
   | (Range & { readonly kind: 'name'; readonly name: string })
   | (Range & { readonly kind: 'this' | 'super' })
-  | (Range & { readonly kind: 'member'; readonly object: Expression; readonly name: string })
+  | (Range & {
+      readonly kind: 'member';
+      readonly object: Expression;
+      readonly name: string;
+      /** PHP's `static::NAME`: a subclass of `object` may override it. */
+      readonly isLate?: true;
+    })
   | (Range & { readonly kind: 'index'; readonly object: Expression; readonly index: Expression })
   | CallFact
   | (Range & {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { check, checkClosed, closing, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
 
 const LOCKS = 'private \\Symfony\\Component\\Lock\\LockFactory $factory;';
@@ -109,6 +110,8 @@ describe('dual-publish', () => {
 
     expect(reasons.map(({ code }) => code)).toEqual(['hook']);
     expect(reasons[0]?.message).toMatch(advice);
+    const { stdout } = await outboxify(['check'], { cwd: shop.folder });
+    expect(stdout).toMatch(/'Subject\.hook' writes.*\n +fix .* explain /);
   });
 
   it('refuses a message that waits for the end of the request', () => {

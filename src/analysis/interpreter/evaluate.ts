@@ -43,6 +43,7 @@ import { asMethod } from './prototypes.js';
 import { awaitedValue } from './queries.js';
 import { emptyWrite, SENSES, withoutWrite } from './row-count-tests.js';
 import { setByClosures } from './set-by-closures.js';
+import { lateClass, withOtherTexts } from './php-members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { filledByType, typeValue } from './typing.js';
 
@@ -166,7 +167,9 @@ function givenArguments({ scope }: Frame): Value {
 }
 
 function templateValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'template' }>): Value {
-  return concatenated(e.parts.map((part) => evaluate(state, frame, part)));
+  const parts = e.parts.map((part) => evaluate(state, frame, part));
+  const text = concatenated(parts);
+  return !state.isJavaScript && parts.flatMap(alternatives).some(mayVary) ? mapAlternatives(text, varying) : text;
 }
 
 function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'member' }>): Value {
@@ -176,8 +179,9 @@ function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expr
     return ownExports(state, frame.file);
   const beside = besideWhole(state, frame, e);
   if (beside !== null) return beside;
-  const object = evaluate(state, frame, e.object);
-  return reading(frame, e, () => mapAlternatives(object, (value) => memberOrHung(state, frame, value, e.name)));
+  const object = lateClass(frame, e) ?? evaluate(state, frame, e.object);
+  const read = (value: Value): Value => withOtherTexts(state, value, e, memberOrHung(state, frame, value, e.name));
+  return reading(frame, e, () => mapAlternatives(object, read));
 }
 
 /** What reading a member yields; where an accessor gives it, that is called there. */

@@ -102,8 +102,15 @@ function readStaticMember(context: Context, node: PhpNode): Expression {
   const [scope, member] = node.children;
   if (scope === undefined) return opaque(node);
   const name = sourceOf(context.file.tree, member);
+  const isLate = sourceOf(context.file.tree, scope).toLowerCase() === 'static' && !name.startsWith('$');
   if (name.toLowerCase() !== 'class')
-    return { kind: 'member', object: readClassReference(context, scope), name, ...rangeOf(node) };
+    return {
+      kind: 'member',
+      object: readClassReference(context, scope),
+      name,
+      ...(isLate && { isLate }),
+      ...rangeOf(node),
+    };
   return isClassName(scope) ? { kind: 'string', value: classAt(context, scope), ...rangeOf(node) } : opaque(node);
 }
 

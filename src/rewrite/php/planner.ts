@@ -1,7 +1,7 @@
-import { bundles, flushOf } from '../../adapters/symfony-bundles.js';
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
+import { findHookObstacle } from '../engine/php-hooks.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
 import { questionId, Verdict } from '../engine/verdict.js';
@@ -90,10 +90,8 @@ function guardMail({ publish }: Finding): void {
   );
 }
 
-/** Doctrine fires these inside the transaction of a flush, or can be made to. */
-const IN_FLUSH = /^(?:postPersist|preUpdate|postUpdate|postRemove|postFlush)$/;
-
-function guardFinding({ handler, publish, writes, confidence }: Finding): void {
+function guardFinding(finding: Finding): void {
+  const { handler, publish, confidence } = finding;
   const at = `${publish.file}:${publish.line}`;
   if (publish.transport === 'in-process')
     refuse('in-process', `The message at ${at} is handled in this process, so a relay has nobody to send it to.`);
@@ -104,24 +102,8 @@ function guardFinding({ handler, publish, writes, confidence }: Finding): void {
     );
   if (confidence === 'low')
     refuse('by-name', `Only names say that '${publish.bus}' (${at}) publishes, or that '${handler.name}' writes.`);
-  const bundle = bundles.find((each) => writes.some(({ operation }) => operation === flushOf(each)));
-  if (bundle !== undefined)
-    refuse(
-      'hook',
-      `${bundle.name} flushes outside '${handler.name}' (${handler.file}:${handler.line}), so no scope there holds the write. ${bundle.advice}, and run this again for that.`,
-    );
-  const buffer = publish.path.find(({ bus }) => bus === 'the framework');
-  if (buffer !== undefined)
-    refuse(
-      'publish-in-closure',
-      `The message waits in a list (${buffer.file}:${buffer.line}) until a listener dispatches it at ${at}, after any scope has ended. Dispatch it in '${handler.name}' and run this again: the scope waits for the commit.`,
-    );
-  const hook = writes.find(({ receiver, operation }) => receiver === null && /^(?:pre|post|on)[A-Z]/.test(operation));
-  if (hook !== undefined && !IN_FLUSH.test(hook.operation))
-    refuse(
-      'hook',
-      `Doctrine calls '${handler.name}' (${handler.file}:${handler.line}) at '${hook.operation}', outside the transaction of the flush. Dispatch in 'postPersist', 'postUpdate', 'postRemove' or 'postFlush' instead and run this again: the scope then sends after the commit.`,
-    );
+  const obstacle = findHookObstacle(finding);
+  if (obstacle !== null) refuse(obstacle.id, obstacle.message);
 }
 
 /** Plans the inbox of a PHP message handler. */

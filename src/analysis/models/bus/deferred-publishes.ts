@@ -1,3 +1,4 @@
+import type { FunctionRef } from '../../../core/finding.js';
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { apart, isFilled, listOf, putInto, type KeptList } from '../../domain/lists.js';
 import type { Pair } from '../../domain/occurrences.js';
@@ -108,6 +109,15 @@ export function pushToldLater(
       isEntry: true,
     }).nodes;
   });
+  pushLater(frame, fact, { ref, body, isBehind });
+}
+
+/** Adds what a function does later on by itself, at the call that arranges for it. */
+export function pushLater(
+  frame: Frame,
+  fact: Call['fact'],
+  { ref, body, isBehind }: { readonly ref: FunctionRef; readonly body: readonly Node[]; readonly isBehind: boolean },
+): void {
   const told: Node = {
     kind: 'call',
     span: spanOf(frame.file, fact),

@@ -1,5 +1,5 @@
 import { putInto } from '../../domain/lists.js';
-import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { alternatives, mayVary, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import { callMember, type Call } from '../../interpreter/calls.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
@@ -77,9 +77,10 @@ function formatted(format: Value, args: readonly Value[]): Value {
   let next = 0;
   return {
     kind: 'template',
-    text: text.replace(/%[sd]/g, () => {
-      const arg = args[next++];
-      return arg?.kind === 'string' ? arg.value : '${}';
+    text: text.replace(/%%|%(?:(\d+)\$)?([-+\d.]*)[a-z]/gi, (all: string, position?: string, padding?: string) => {
+      if (all === '%%') return '%';
+      const arg = args[position === undefined ? next++ : Number(position) - 1];
+      return arg?.kind === 'string' && !mayVary(arg) && padding === '' ? arg.value : '${}';
     }),
   };
 }

@@ -17,7 +17,7 @@ import { callConnection, callEntityManager, callQuery, callRegistry, callReposit
 import { siteOf, toDoubt, toWrite } from './effects.js';
 import { entityNameOf, mayBeEntitySetter, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
-import { dispatchEvent } from './event-dispatcher.js';
+import { addListener, dispatchEvent } from './event-dispatcher.js';
 import { callGenerated, openQuietScope } from './generated-code.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { callNotification, sendMail } from './mails.js';
@@ -84,6 +84,7 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
     case 'envelope':
       return callEnvelope(receiver, call.method, call.args);
     case 'event-dispatcher':
+      if (call.method === 'addListener') return addListener(state, frame, call);
       return call.method === 'dispatch' ? dispatchEvent(state, frame, call) : null;
     case 'controller':
     case 'container':
@@ -134,7 +135,10 @@ export function callUntyped(
     frame.nodes.push(toStaged(state, frame, call.fact, { operation: 'update', entity: null }));
   const name =
     className ?? (call.receiver?.kind === 'member' ? call.receiver.name : dotted(call.receiver ?? { kind: '' }));
-  if (STORE_METHOD.test(method) && STORE_OBJECT.test(name ?? '')) frame.nodes.push(toDoubt(frame, call, 'write'));
+  if (STORE_METHOD.test(method) && STORE_OBJECT.test(name ?? '')) {
+    const advice = `The code of '${className ?? ''}' is not read. If the method writes, name it under 'writers' in outboxify.json.`;
+    frame.nodes.push({ ...toDoubt(frame, call, 'write'), ...(className !== null && { advice }) });
+  }
   return null;
 }
 

@@ -200,7 +200,7 @@ function eventBySignature(state: InterpreterState, ref: ClassRef, { name, parame
   return takesEntity || /(?:Listener|Subscriber)$/.test(nameOf(state, ref)) ? name : null;
 }
 
-function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
+export function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
   const attributes = [...fact.decorators, ...state.program.classFact(ref).decorators].map(({ name }) => name);
   const names = [...attributes, ...ancestorsOf(state, ref).keys()];
   const has = (pattern: RegExp): boolean => names.some((name) => pattern.test(name));

@@ -38,7 +38,11 @@ export function mayBeNamed(name: string, subject: string): boolean {
 }
 
 function writtenNames(state: InterpreterState, frame: Frame, e: Expression): readonly string[] {
-  const constant = constantText(state, frame.file, e);
+  if (e.kind === 'member' && e.isLate === true) {
+    const texts = textsOf(evaluate(state, frame, e));
+    if (!texts.some(hasHole)) return texts;
+  }
+  const constant = e.kind === 'template' ? null : constantText(state, frame.file, e);
   if (constant !== null) return [constant];
   if (e.kind === 'choice')
     return [...(e.yieldsFirst ? [e.first] : []), ...e.arms].flatMap((arm) => writtenNames(state, frame, arm));

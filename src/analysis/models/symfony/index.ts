@@ -4,6 +4,7 @@ import type { Model } from '../../interpreter/model.js';
 import { projectOf, setProject, type SymfonyProject } from './application.js';
 import { bundleMember, invokeBundle } from './bundles.js';
 import { callMethod, callUntyped, callWrapper, HANDLE_TRAIT, handleThroughTrait } from './calls.js';
+import { noteComputedCall } from './computed-calls.js';
 import { injectArguments, serviceValue } from './container.js';
 import { dispatchesOf } from './dispatches.js';
 import { toDoubt } from './effects.js';
@@ -32,6 +33,7 @@ export function symfonyModel(project: SymfonyProject): Model {
       const invoked = invokeBundle(state, frame, call);
       if (invoked !== null) return invoked;
       if (target.kind === 'method') return callMethod(state, frame, target.receiver, call);
+      if (target.kind === 'unknown') noteComputedCall(state, frame, call);
       if (target.kind === 'unknown') return callUntyped(state, frame, { object: target.object, className: null }, call);
       if (target.kind === 'special') return callWrapper(state, frame, target.special, call);
       if (target.kind !== 'export') return null;

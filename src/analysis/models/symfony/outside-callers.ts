@@ -1,14 +1,17 @@
 import type { FunctionRef } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
-import type { FunctionFact } from '../../../ir/facts.js';
+import type { DecoratorFact, FunctionFact } from '../../../ir/facts.js';
 import { shortName } from '../../../ir/php.js';
 import { expressionsBelow } from '../../../ir/visit.js';
+import { chainOf } from '../../interpreter/class-hierarchy.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import type { ClassRef } from '../../symbols/program.js';
 import { isSubscriber } from '../bus/subscribed.js';
-import { ancestorsByName, ancestorsOf } from '../php/classes.js';
+import { ancestorsByName, ancestorsOf, findClass, type Ancestor } from '../php/classes.js';
+import { computedCallers } from './computed-calls.js';
+import { kindOfClass } from './entries.js';
 import { eventState } from './event-dispatcher.js';
 import { libraryTypeOf } from './library-types.js';
 import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.js';
@@ -16,6 +19,11 @@ import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.
 /** Types of libraries that call nothing after a write of their own, or whose calls are modelled. */
 const KNOWN_TYPE =
   /^[^\\]*$|Trait$|AwareInterface$|^Symfony\\Component\\(?:Console|Scheduler|Messenger\\Handler)\\|\\(?:AbstractController|AbstractFOSRestController|ServiceSubscriberInterface|ResetInterface)$|^Symfony\\Bundle\\FrameworkBundle\\(?:Controller|Command)\\/;
+/** Interfaces whose only methods list the listeners. */
+const KNOWN_METHODS = /\\EventSubscriber(?:Interface)?$/;
+/** Attributes that are modelled, or that describe code and make nobody call it after a write. */
+const KNOWN_ATTRIBUTE =
+  /^[^\\]*$|\\(?:AsEventListener|BeforeCommit)$|^Symfony\\(?:Component\\(?:Console|DependencyInjection|HttpKernel|Messenger|Routing|Scheduler|Security|Serializer|Validator)|Contracts\\Service|Bridge\\(?:Doctrine|Twig))\\|^(?:ApiPlatform|Doctrine|FOS\\RestBundle|Gedmo|JetBrains|JMS|Monolog|Nelmio|OpenApi|Sensio)\\/;
 const ENTRY_ATTRIBUTE = /\\(?:Route|AsCronTask|AsPeriodicTask|AsCommand)$/;
 
 const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): ReadonlyMap<string, readonly Listener[]> =>
@@ -28,18 +36,57 @@ export function findOutsideCaller(state: InterpreterState, { file, span }: Funct
   const fact = state.program.functionAt(span);
   if (fact == null || fact.classId === null || fact.parent !== null || fact.name === '__construct') return null;
   const key = functionKey(file, fact.id);
+  const ref = { file, id: fact.classId };
+  const computed = computedCallers(state).get(fact);
+  if (computed !== undefined) return `may be called in ${computed}, under a name that is not known`;
+  const own = isAction(fact) ? undefined : findLibraryAttribute(state, file, fact.decorators);
+  if (own !== undefined) return `may be called by the library of its attribute '${own}'`;
   const listeners = listenersIn(state).get(key);
   if (listeners !== undefined)
     return listeners.map((each) => findDispatcher(state, each)).find((each) => each !== null) ?? null;
   if (handlersIn(state).has(key) || isSubscriber(state, { file, id: fact.id }) || isAction(fact)) return null;
-  // `vendor` is not read, so a method counts as a library's if it says so, or if the project does not call it.
-  if (state.called.has(key) && !overrides(fact)) return null;
-  const type = findLibraryType(state, { file, id: fact.classId });
+  const [isCalled, isPublic] = [state.called.has(key), fact.isHidden !== true];
+  // `vendor` is not read, so a method counts as a library's if it says so, if the project does not call it, or if it may be of its interface.
+  const type = !isCalled || overrides(fact) ? findLibraryType(state, ref) : findLibraryInterface(state, ref, fact);
   if (type !== undefined) return `may be called by the library of '${type}', which its class extends or implements`;
+  const attribute = isPublic ? findLibraryAttribute(state, file, state.program.classFact(ref).decorators) : undefined;
+  if (attribute !== undefined) return `may be called by the library of its class's attribute '${attribute}'`;
+  if (isCalled) return null;
   const event = fact.parameters[0]?.type?.name ?? '';
-  return !state.called.has(key) && event.endsWith('Event') && event.includes('\\')
-    ? `takes a '${shortName(event)}', and no call or registration of it was found`
+  if (event.endsWith('Event') && event.includes('\\'))
+    return `takes a '${shortName(event)}', and no call or registration of it was found`;
+  return isPublic && kindOfClass(state, ref, fact) === 'unknown'
+    ? 'has no caller that was found in the project, so configuration, a template or a library may call it'
     : null;
+}
+
+function findLibraryAttribute(
+  state: InterpreterState,
+  file: string,
+  attributes: readonly DecoratorFact[],
+): string | undefined {
+  return attributes.find(({ name }) => !KNOWN_ATTRIBUTE.test(name) && findClass(state, file, name) === null)?.name;
+}
+
+/** Returns a library's interface that may declare a public method, since none of the project's does. */
+function findLibraryInterface(state: InterpreterState, ref: ClassRef, fact: FunctionFact): string | undefined {
+  if (fact.isHidden === true || fact.isStatic) return undefined;
+  const { program } = state;
+  const interfaces = [ref, ...program.concreteClasses({ kind: 'class', ...ref })]
+    .flatMap((each) => chainOf(state, each))
+    .flatMap((each) =>
+      program.classFact(each).interfaces.flatMap(({ name }) => [...ancestorsByName(state, each.file, name).values()]),
+    );
+  const declares = ({ name, declaration }: Ancestor): boolean =>
+    declaration !== null &&
+    program.interfaceFact(declaration.file, name)?.members.some((each) => each.name === fact.name) === true;
+  return interfaces.some(declares)
+    ? undefined
+    : interfaces.find((each) => isLibraryType(each) && !KNOWN_METHODS.test(each.name))?.name;
+}
+
+function isLibraryType({ name, declaration }: Ancestor): boolean {
+  return declaration === null && !KNOWN_TYPE.test(name) && libraryTypeOf(name) === null;
 }
 
 function findDispatcher(state: InterpreterState, listener: Listener): string | null {
@@ -69,6 +116,5 @@ function overrides({ name, decorators, body }: FunctionFact): boolean {
 function findLibraryType(state: InterpreterState, ref: ClassRef): string | undefined {
   return [ref, ...state.program.concreteClasses({ kind: 'class', ...ref })]
     .flatMap((each) => [...ancestorsOf(state, each).values()])
-    .find(({ name, declaration }) => declaration === null && !KNOWN_TYPE.test(name) && libraryTypeOf(name) === null)
-    ?.name;
+    .find(isLibraryType)?.name;
 }

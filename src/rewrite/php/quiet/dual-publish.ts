@@ -248,7 +248,7 @@ function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly strin
     ...(phantom === undefined && outer.length === 0
       ? []
       : [
-          'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and the relay sends it.',
+          'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
         ]),
     ...(outer.some(({ style }) => isHook || style !== 'ambient') ? [WAITS] : []),
     ...(findings.some(needsOnlyTransaction) ? [QUIET_OWN_DATABASE] : []),

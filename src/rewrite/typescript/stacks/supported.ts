@@ -4,6 +4,7 @@ import { capturedBuses } from './buses.js';
 import { ormRewriters } from './orms.js';
 import { repeatedBuses } from './repeated-clients.js';
 import { isJavaScript, isPhp } from '../../engine/languages.js';
+import { findHookObstacle } from '../../engine/php-hooks.js';
 
 /** Buses that adapters know, and the explicit codemods don't. */
 const unroutable: ReadonlySet<string> = new Set(
@@ -24,8 +25,9 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
 }
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
-export function hasCodemod({ handler, publish, writes }: Finding): boolean {
-  if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish);
+export function hasCodemod(finding: Finding): boolean {
+  const { handler, publish, writes } = finding;
+  if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish) && findHookObstacle(finding) === null;
   const isCapturable =
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||

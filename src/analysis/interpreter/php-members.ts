@@ -1,0 +1,42 @@
+import { oncePerObject } from '../../core/memo.js';
+import type { Expression, FunctionFact } from '../../ir/facts.js';
+import { expressionsBelow } from '../../ir/visit.js';
+import { alternatives, union, varying, type Value } from '../domain/values.js';
+import { chainOf } from './class-hierarchy.js';
+import type { Frame, InterpreterState } from './state.js';
+
+type Member = Extract<Expression, { kind: 'member' }>;
+
+/** Returns the class that `static::NAME` is read from: that of the object on which the method runs. */
+export function lateClass({ self }: Frame, { isLate }: Member): Value | null {
+  return isLate === true && (self.kind === 'instance' || self.kind === 'class')
+    ? { kind: 'class', ref: self.ref }
+    : null;
+}
+
+const assignedIn = oncePerObject(({ body }: FunctionFact): readonly string[] =>
+  expressionsBelow(body).flatMap((e) =>
+    e.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this' ? e.target.name : [],
+  ),
+);
+
+/** A property's default is only one of its texts if the property is public, is set by a method, or is loaded by Doctrine. */
+export function withOtherTexts(state: InterpreterState, object: Value, e: Member, value: Value): Value {
+  if (state.isJavaScript || object.kind !== 'instance' || !e.name.startsWith('$')) return value;
+  if (!alternatives(value).some(({ kind }) => kind === 'string')) return value;
+  const { program } = state;
+  const mayChange =
+    e.object.kind !== 'this' ||
+    chainOf(state, object.ref).some(
+      (ref) =>
+        program.classFact(ref).decorators.some(({ name }) => name.startsWith('Doctrine\\')) ||
+        program.files
+          .get(ref.file)
+          ?.functions.some(
+            (fact) => fact.classId === ref.id && fact.name !== '__construct' && assignedIn(fact).includes(e.name),
+          ),
+    );
+  return mayChange
+    ? union(...alternatives(value).map((each) => (each.kind === 'string' ? varying(each) : each)))
+    : value;
+}
