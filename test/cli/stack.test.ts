@@ -57,7 +57,7 @@ test('counts Doctrine as an ORM although only a bundle calls it', async () => {
     'composer.json': JSON.stringify({ require: { 'doctrine/orm': '^3.3', 'symfony/messenger': '^7.1' } }),
     'config/packages/messenger.yaml': `framework: { messenger: { transports: { a: 'amqp://localhost' }, routing: { '*': a } } }`,
     'src/Clock.php': `<?php class Tick {}
-class Clock { function tick(\\Symfony\\Component\\Messenger\\MessageBusInterface $bus) { $bus->dispatch(new Tick()); } }`,
+class ClockController { function tick(\\Symfony\\Component\\Messenger\\MessageBusInterface $bus) { $bus->dispatch(new Tick()); } }`,
   });
   const { stdout } = await outboxify(['scan'], { cwd: root });
   expect(stdout).not.toContain('No ORM was found');

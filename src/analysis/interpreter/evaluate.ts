@@ -180,7 +180,8 @@ function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expr
   const beside = besideWhole(state, frame, e);
   if (beside !== null) return beside;
   const object = lateClass(frame, e) ?? evaluate(state, frame, e.object);
-  const read = (value: Value): Value => withOtherTexts(state, value, e, memberOrHung(state, frame, value, e.name));
+  const read = (value: Value): Value =>
+    withOtherTexts(state, e, { object: value, value: memberOrHung(state, frame, value, e.name) });
   return reading(frame, e, () => mapAlternatives(object, read));
 }
 

@@ -21,7 +21,11 @@ const assignedIn = oncePerObject(({ body }: FunctionFact): readonly string[] =>
 );
 
 /** A property's default is only one of its texts if the property is public, is set by a method, or is loaded by Doctrine. */
-export function withOtherTexts(state: InterpreterState, object: Value, e: Member, value: Value): Value {
+export function withOtherTexts(
+  state: InterpreterState,
+  e: Member,
+  { object, value }: Readonly<Record<'object' | 'value', Value>>,
+): Value {
   if (state.isJavaScript || object.kind !== 'instance' || !e.name.startsWith('$')) return value;
   if (!alternatives(value).some(({ kind }) => kind === 'string')) return value;
   const { program } = state;
