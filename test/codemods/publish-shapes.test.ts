@@ -243,9 +243,9 @@ class Loan {
 });
 
 test.each([
-  ['once', '', ''],
-  ['twice', 'exports.cache = connect(process.env.CACHE);', 'connection'],
-])('a factory that chooses between Redis and its cluster, called %s', async (_, other, expected) => {
+  ['once', '', false],
+  ['twice', 'exports.cache = connect(process.env.CACHE);', true],
+])('a factory that chooses between Redis and its cluster, called %s', async (_, other, hasOwnConnection) => {
   const head = `const Redis = require('ioredis');
 function connect(url) {
   if (process.env.CLUSTERED) return new Redis.Cluster(url.split(','), { host: 'seed' });
@@ -254,6 +254,7 @@ function connect(url) {
 const redis = connect(process.env.EVENTS);
 ${other}`;
   const files = script(head, { lend: "await redis.publish('loans', JSON.stringify({ id }));" });
-  const { notes } = await (await closedProject(files, ['ioredis'])).rewrite('lend');
-  expect(/--answer (\w+)/.exec(notes.join())?.[1] ?? '').toBe(expected);
+  const { outcome, patch } = await (await closedProject(files, ['ioredis'])).rewrite('lend');
+  expect(outcome).toBe('written');
+  expect(/^\+.*\bconnection: '/m.test(patch)).toBe(hasOwnConnection);
 });
