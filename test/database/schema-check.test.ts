@@ -130,7 +130,7 @@ describe.skipIf(!database.available)('where the tables are', () => {
     expect(problems).toMatchObject([
       {
         rule: 'columns-missing',
-        message: expect.stringContaining('is another table than the outbox'),
+        message: expect.stringContaining('has the columns of some other table'),
         fix: 'outboxify migration outbox --table message_outbox --write',
       },
     ]);
