@@ -7,23 +7,23 @@ import { valueAt } from './allocation-sites.js';
 import { homeOf, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** A function that says what it makes, or a variable that is declared as that: `const store: Store = { … }`. */
+/** A factory function with a declared return type, or an object literal with a declared type: `const store: Store = { … }`. */
 type Maker = { readonly file: string; readonly makes: Written } & (
   { readonly id: number } | { readonly object: Expression }
 );
 
-/** A type in the file that writes it. `isLater`: a function gives it that is made first, `createStore(db): () => Store`. */
+/** A type and the file that mentions it. `isLater`: the factory returns a function that returns the type, `createStore(db): () => Store`. */
 interface Written {
   readonly file: string;
   readonly type: TypeFact;
   readonly isLater?: boolean;
 }
 
-/** Of so many objects, one is what a service has. Most functions that give one may only pass on what another makes: `getStore()`. */
+/** Limits on candidate objects and on factories. More factories are allowed, since many only forward another's result: `getStore()`. */
 const MOST = 3;
 const MOST_MAKERS = 16;
 
-/** What implements a port without a class: objects that are declared as one, or that functions of the project say they make, `createBus(): Bus`. */
+/** Returns the non-class implementations of an interface: object literals of that type, and results of factories such as `createBus(): Bus`. */
 export function madeObjects(state: InterpreterState, symbol: Symbol, members: readonly MemberFact[]): Value {
   if (!members.some(({ isMethod }) => isMethod)) return UNKNOWN;
   const key = `${symbolKey(symbol)}:made`;
@@ -42,7 +42,7 @@ export function madeObjects(state: InterpreterState, symbol: Symbol, members: re
   return chosen;
 }
 
-/** Several are guesses: the service runs with one of them. */
+/** Returns the union of the objects among the values. Several are marked as guesses, since the service uses only one. */
 function eachOf(values: readonly Value[]): Value {
   const objects = alternatives(union(...values)).filter(
     (value) => value.kind === 'object' || value.kind === 'instance',
@@ -82,7 +82,7 @@ function makersOf(program: Program, symbol: Symbol): readonly Maker[] {
   );
 }
 
-/** Functions and objects at the top of modules, by the last name of the type that they give or have. */
+/** Indexes top-level functions and objects by the unqualified name of their return type or declared type. */
 const makersIn = oncePerObject(findMakers);
 
 function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {

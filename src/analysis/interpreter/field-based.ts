@@ -10,10 +10,10 @@ import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
 import type { Extension, Frame, InterpreterState } from './state.js';
 
-/** Steps that may be taken to see what is put under one name. */
+/** Step budget for finding the values assigned to one property name. */
 const BUDGET = 1_000;
 
-/** A member of a value, or, where that may have been given more than is known here, what is put under this name: `ctx.bus`, `const { bus } = ctx`. */
+/** Reads a member. If the receiver may have untracked properties, falls back to a lookup by name: `ctx.bus`, `const { bus } = ctx`. */
 export function memberOrHung(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
   if (!state.isJavaScript) return memberValue(state, frame, value, name);
   const isOpen =
@@ -63,7 +63,7 @@ function seek(state: InterpreterState, name: string): Extension {
   return state.extensions.values.get(`${ANYTHING}.${name}`) ?? new Map<string, Value>();
 }
 
-/** Whether nothing that it has does anything: it stands in for what works, `{ publish: async () => {} }`. */
+/** True for a stub whose members are all empty functions: `{ publish: async () => {} }`. */
 function isIdle({ program }: InterpreterState, value: Value): boolean {
   return (
     value.kind === 'object' &&
@@ -74,7 +74,7 @@ function isIdle({ program }: InterpreterState, value: Value): boolean {
   );
 }
 
-/** The name alone says so: what is done through it is found with less confidence, and not rewritten. */
+/** Marks a value as guessed from its name: its effects are reported with less confidence, and not rewritten. */
 function supposed(thing: Value): Value {
   return thing.kind === 'external'
     ? { ...thing, isUncertain: true }
@@ -83,7 +83,7 @@ function supposed(thing: Value): Value {
       : thing;
 }
 
-/** Whether something works for others: it is no data, and no transaction, which is another one each time. */
+/** True for a service or client, as opposed to plain data or a transaction, which differs on each use. */
 function isThing(state: InterpreterState, value: Value): boolean {
   if (value.kind === 'external')
     return value.transaction.kind === 'none' && state.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
@@ -103,12 +103,12 @@ export function groupsOf(state: InterpreterState): Groups {
 
 interface Names {
   readonly all: ReadonlySet<string>;
-  /** Those that a framework is told. */
+  /** Names that are registered with a framework, as by `server.decorate`. */
   readonly decorated: ReadonlySet<string>;
   readonly groups: Groups;
 }
 
-/** The names behind which some call may write or publish: store, bus in `ctx.store.collection('orders').insertOne(…)`, `ctx.bus.emit(…)`; and those that a framework is told, `server.decorate('request', 'bus', bus)`. */
+/** Collects receiver names of possible writes and publishes (`bus` in `ctx.bus.emit(…)`), and names registered by `server.decorate('request', 'bus', bus)`. */
 const namesAsked = oncePerObject((state: InterpreterState): Names => {
   const decorated = new Set<string>();
   const groups = noGroups();
@@ -138,7 +138,7 @@ export const receiverNames = oncePerPair((program: Program, catalog: Catalog): R
   return names;
 });
 
-/** Methods of the project that write or publish through what their object has, `deliver(parcel) { return this.client.send(parcel); }`, by their names. */
+/** Returns the names of project methods that write or publish through a field: `deliver(parcel) { return this.client.send(parcel); }`. */
 function ownEffectNames(program: Program, catalog: Catalog): ReadonlySet<string> {
   const names = new Set<string>();
   for (const { functions } of program.files.values())

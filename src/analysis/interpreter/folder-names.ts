@@ -5,12 +5,12 @@ import type { Program } from '../symbols/program.js';
 import { valueOfSymbol } from './modules.js';
 import type { InterpreterState } from './state.js';
 
-/** Files by the names that others know them by, and the folder that each is in. */
+/** Maps a global name to the files that define it, each with its folder. */
 type Index = ReadonlyMap<string, readonly { readonly file: string; readonly folder: string }[]>;
 
 const indexes = new WeakMap<Program, Index>();
 
-/** What a name stands for that no code declares, where a framework gives every file what is in a folder: `Order` is `api/models/Order.js`. */
+/** Resolves an undeclared name that a framework makes global from a folder: `Order` is `api/models/Order.js`. */
 export function namedByFolder(state: InterpreterState, from: string, name: string): Value {
   const index = getOrMake(indexes, state.program, () => indexOf(state));
   // Each application has its own.

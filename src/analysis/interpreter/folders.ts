@@ -8,7 +8,7 @@ import { valueOfSymbol } from './modules.js';
 import { homeOf, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Calls what each file of a folder exports, where which of them is loaded is known at run time only: models that are read from a folder. */
+/** Calls the default export of every file that a dynamic path may load, such as models read from a folder. */
 export function runLoaded(
   state: InterpreterState,
   frame: Frame,
@@ -29,7 +29,7 @@ export function runLoaded(
   }
 }
 
-/** What a package that loads the files of a folder gives; null: it is another one. `requireDirectory(module, './models')` is given the module that asks as well. */
+/** Evaluates a folder loader, `requireDirectory(module, './models')`, skipping its `module` argument. Returns null for other packages. */
 export function loadedFolder(state: InterpreterState, frame: Frame, module: string, { fact }: Call): Value | null {
   if (!state.catalog.loadsFolders(module)) return null;
   const path = fact.args.find((arg) => !(arg.kind === 'name' && arg.name === 'module'));
@@ -43,7 +43,7 @@ export function loadedFolder(state: InterpreterState, frame: Frame, module: stri
   };
 }
 
-/** Each module that `require(path.join(__dirname, file))` may load, where they are kept by their names: `services[name] = require(…)`. Null: it is no such call. */
+/** Returns the union of the modules that `services[name] = require(path.join(__dirname, file))` may load. Null for other expressions. */
 export function modulesByName(state: InterpreterState, from: string, e: Expression): Value | null {
   if (e.kind !== 'call' || e.callee.kind !== 'name' || e.callee.name !== 'require') return null;
   const files = filesAt(state, from, e.args[0]);
@@ -52,10 +52,10 @@ export function modulesByName(state: InterpreterState, from: string, e: Expressi
     : union(...files.map((file) => valueOfSymbol(state, state.program.moduleOf(from, specifierOf(from, file)))));
 }
 
-/** More of them are a folder of things, none of which is meant in particular. */
+/** With more matching files than this, the match is too vague to use. */
 const MOST_ALIKE = 6;
 
-/** Specifiers of the few files that a text with something unknown in it may name: `./setup.${}` for `` require(`./setup.${mode}`) ``. */
+/** Returns the specifiers of the files that match a partly known path: `./setup.${}` for `` require(`./setup.${mode}`) ``. */
 export function specifiersLike({ program }: InterpreterState, from: string, text: string): readonly string[] {
   const [folder, name] = [posix.join(posix.dirname(from), posix.dirname(text)), posix.basename(text)];
   if (!text.startsWith('.') || text.indexOf('${}') < text.lastIndexOf('/') || name === '${}') return [];
@@ -73,7 +73,7 @@ export function specifiersLike({ program }: InterpreterState, from: string, text
   return found.length > MOST_ALIKE ? [] : found.map((file) => specifierOf(from, file));
 }
 
-/** These modules, and the few beside them that export the same: `` require(`./${process.env.RUNNER ?? 'local'}`) `` may load any of those. */
+/** Adds sibling modules with the same exports, since `` require(`./${process.env.RUNNER ?? 'local'}`) `` may load any of them. */
 export function withThoseAlike(
   { program }: InterpreterState,
   from: string,
@@ -101,7 +101,7 @@ export function withThoseAlike(
   return alike.length > MOST_ALIKE ? specifiers : [...specifiers, ...alike.map((file) => specifierOf(from, file))];
 }
 
-/** Of modules that are kept by their names, the one that a name asks for: `services.orders` is `services/orders.js`. */
+/** Picks from a union of modules the one with this file name: `services.orders` is `services/orders.js`. */
 export function moduleNamed(value: Value, name: string): Value {
   const isCalled = (file: string): boolean =>
     posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '') === name ||
@@ -109,7 +109,7 @@ export function moduleNamed(value: Value, name: string): Value {
   return alternatives(value).find((each) => each.kind === 'namespace' && isCalled(each.file)) ?? value;
 }
 
-/** The files beside, or in a folder below, that a path made at run time may lead to. */
+/** Returns the files that a dynamic path may refer to: those in its folder, and the index files of direct subfolders. */
 function filesAt({ program }: InterpreterState, from: string, path: Expression | undefined): readonly string[] {
   const folder = path === undefined ? null : folderOf(posix.dirname(from), path);
   if (folder === null) return [];

@@ -7,17 +7,17 @@ import { evaluate } from './evaluate.js';
 import { moduleFrame } from './modules.js';
 import type { InterpreterState } from './state.js';
 
-/** Puts something on a closure: `guard.later = later`. */
+/** Sets a property on a closure: `guard.later = later`. */
 export function hang({ id, scope }: FunctionValue, name: string, value: Value): void {
   scope?.names.set(keyOn(id, name), value);
 }
 
-/** No variable has such a name. */
+/** Returns the property's key in the scope. It cannot collide with a variable name. */
 function keyOn(id: number, name: string): string {
   return `${id}.${name}`;
 }
 
-/** What is hung on a function: on a closure, or `create` of `function Order() {}; Order.create = …` at the top of a module. */
+/** Reads a property of a closure or of a top-level function: `create` in `function Order() {}; Order.create = …`. */
 export function hungOn(state: InterpreterState, { file, id, scope }: FunctionValue, name: string): Value {
   const own = scope?.names.get(keyOn(id, name));
   if (own !== undefined) return own;

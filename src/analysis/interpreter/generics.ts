@@ -5,10 +5,7 @@ import { summarizeFunction } from './summaries.js';
 import { heldAs } from './type-arguments.js';
 import { typeValue } from './typing.js';
 
-/**
- * What a generic function gives where its body does not tell: by its type it can only be what it was given, or what a function made that it was given,
- * `<T>(name: string, make: () => T): T`.
- */
+/** Infers an unknown result from the signature: `T` is the argument of type `T`, or the callback's result in `<T>(name: string, make: () => T): T`. */
 export function genericResult(
   state: InterpreterState,
   file: string,
@@ -26,7 +23,7 @@ export function genericResult(
   return UNKNOWN;
 }
 
-/** What the call of a generic function says that this gives, where its body does not tell: `managerOf<EntityManager>(context)`, `<T>(context: Context): T`. */
+/** Infers an unknown result from the call's type argument: `managerOf<EntityManager>(context)` for `<T>(context: Context): T`. */
 export function askedResult(
   state: InterpreterState,
   value: Value,
@@ -41,7 +38,7 @@ export function askedResult(
     : typeValue(state, caller.file, asked);
 }
 
-/** What a function gives under a name, where its body does not tell: `get<K extends keyof Parts>(name: K): Parts[K]`. */
+/** Infers an unknown result from a key argument: `get<K extends keyof Parts>(name: K): Parts[K]`. */
 export function namedResult(
   state: InterpreterState,
   { file, self }: FunctionValue,

@@ -26,7 +26,7 @@ export function globalKey(name: string): string {
   return `global#${name}`;
 }
 
-/** What the project puts into a global, `global.bus = …`, or a file into a variable that it does not declare. */
+/** Returns the value assigned to a global, by `global.bus = …` or by an assignment to an undeclared variable. */
 export function globalValue(state: InterpreterState, file: string, name: string): Value {
   const own = `${file}#${name}`;
   const facts = state.program.facts(file);
@@ -68,7 +68,7 @@ function run(state: InterpreterState, { file, at }: Site): void {
 
 const indexOf = oncePerObject(makeIndex);
 
-/** Where globals are assigned, by their names, and where members are put into them, by the name and a dot. */
+/** Indexes assignments to globals under `name`, and assignments to their members under `name.`. */
 function makeIndex(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
   const note =

@@ -11,18 +11,18 @@ import { asObject } from './whole-modules.js';
 
 /** Groups of functions that a host gathers from its plug-ins: `install(plugIn) { merge(this.context.commands, plugIn.commands); }`. */
 export interface Groups {
-  /** By the name of a group, the function that gathers it, and the property that it takes from its first parameter. */
+  /** Maps a group's name to the function that merges it, and the property of its first parameter that is merged. */
   readonly gathered: Map<string, { readonly by: string; readonly property: string }>;
-  /** Calls that are given an object first, by the name of what they call. */
+  /** Calls whose first argument is an object literal, by callee name. */
   readonly calls: Map<string, { readonly file: string; readonly given: Extract<Expression, { kind: 'object' }> }[]>;
-  /** The functions of the groups that were asked for; null: several plug-ins have one of this name. */
+  /** Memoized functions of each group. Null: several plug-ins define that name. */
   readonly members: Map<string, ReadonlyMap<string, FunctionValue | null>>;
 }
 
-/** Steps that may be taken to see what one plug-in gives. */
+/** Step budget for evaluating one plug-in's functions. */
 const BUDGET = 1_000;
 
-/** Before any call has been looked at. */
+/** Returns an empty index. */
 export function noGroups(): Groups {
   return { gathered: new Map(), calls: new Map(), members: new Map() };
 }
@@ -72,7 +72,7 @@ export function callInGroup(
   return value;
 }
 
-/** The function that a call means, `context.commands.build(…)`, where just one plug-in has it in that group. */
+/** Resolves `context.commands.build(…)` if exactly one plug-in defines that function in that group. */
 function findInGroup(state: InterpreterState, groups: Groups, { callee }: CallFact): FunctionValue | null {
   if (callee.kind !== 'member') return null;
   const group = nameOf(callee.object) ?? '';

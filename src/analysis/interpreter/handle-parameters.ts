@@ -7,7 +7,7 @@ import { passedParameter } from './definitions.js';
 import type { Frame, InterpreterState } from './state.js';
 import { isOnlyDeclared } from './transaction-handles.js';
 
-/** Where the parameters of an entry are several handles of one type, gives each a transaction of its own: `move(source: EntityManager, target: EntityManager)`. */
+/** Gives each handle parameter of an entry its own transaction if several share a type: `move(source: EntityManager, target: EntityManager)`. */
 export function tellHandlesApart(state: InterpreterState, { file, scope: { names } }: Frame): void {
   const handles: [string, ExternalValue][] = [];
   for (const [name, value] of names)

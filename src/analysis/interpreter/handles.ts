@@ -1,10 +1,7 @@
 import { alternatives, union, UNKNOWN, type Value } from '../domain/values.js';
 import type { InterpreterState } from './state.js';
 
-/**
- * What a field holds. Where all that is known is that it opens transactions, or that it takes part in none: the handle that code elsewhere was seen to put
- * there, a decorator that begins, `this.runner = runner`, or a unit of work, `this.manager = runner.manager`. While that is not open, it is as good as the other.
- */
+/** Returns the transaction handle assigned to this field elsewhere, or else its declared value. Examples: `this.runner = runner` in a decorator, `this.manager = runner.manager` in a unit of work. Applies only if the declared value has no known transaction; outside its transaction, the handle behaves like that value. */
 export function handleOr(state: InterpreterState, field: string, declared: Value): Value {
   if (declared.kind !== 'external' || (declared.transaction.kind !== 'none' && !isOnlyDeclared(declared)))
     return declared;

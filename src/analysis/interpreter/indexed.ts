@@ -8,10 +8,10 @@ import { evaluate } from './evaluate.js';
 import { memberValue } from './members.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** Of what a module exports, so many may be meant by a name that is not known: `models[name]`. */
+/** Maximum number of a module's exports to consider for an unknown key: `models[name]`. */
 const MOST_EXPORTS = 40;
 
-/** `models[name]`, `orders[0]`. */
+/** Evaluates an index expression: `models[name]`, `orders[0]`. */
 export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'index' }>): Value {
   const object = evaluate(state, frame, e.object);
   const index = evaluate(state, frame, e.index);

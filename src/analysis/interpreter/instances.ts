@@ -28,15 +28,15 @@ function findInstances(state: InterpreterState, symbol: Symbol): Value {
   return union(...instances);
 }
 
-/** By the first of the instances that stand for a type. */
+/** The omitted classes of a type, keyed by its first instance. */
 const leftOut = new WeakMap<Value, readonly ClassRef[]>();
 
-/** The classes that a value may be of besides these, where its type has more than are followed, or is a class that others extend. */
+/** Returns the other classes that these values may have: implementations beyond the limit, or subclasses. */
 export function classesLeftOut(possible: readonly Value[]): readonly ClassRef[] {
   return possible.flatMap((each) => leftOut.get(each) ?? []);
 }
 
-/** Whether a class is the base of others and no more, though it is not called abstract: nobody makes one, and a method of it does nothing, or says that it is not implemented. */
+/** True for a class that is abstract in effect: it is undecorated, never constructed, and has a method that is empty or only throws. */
 function standsForOthers({ program }: InterpreterState, ref: ClassRef): boolean {
   const { decorators, methods } = program.classFact(ref);
   return (

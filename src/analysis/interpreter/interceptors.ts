@@ -17,7 +17,7 @@ interface Interceptor {
 /** Where errors go: `catchError((error) => …)`, `tap({ error: (error) => … })`. */
 const ERRORS = /^(?:catchError|error|retryWhen)$/;
 
-/** Whether an interceptor takes what the handler gives: `map((order) => …)`, `const order = await lastValueFrom(next.handle())`. */
+/** True if an interceptor uses the handler's result: `map((order) => …)`, `const order = await lastValueFrom(next.handle())`. */
 export function takesResult({ program }: InterpreterState, { file, id }: FunctionValue, next: string): boolean {
   const { functions } = program.facts(file);
   const inside = functions.filter((fact) => isIn(functions, fact, id));
@@ -43,7 +43,7 @@ function isIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number
   return fact.id === id || (fact.parent !== null && isIn(functions, functions[fact.parent] as FunctionFact, id));
 }
 
-/** The interceptors of a handler, innermost first: its own, those of its class, and those of all. */
+/** Returns a handler's interceptors, innermost first: the method's, the class's, then the global ones. */
 export function interceptorsOf(state: InterpreterState, file: string, fact: FunctionFact): readonly Interceptor[] {
   if (state.catalog.interceptors.length === 0) return [];
   const ofClass = fact.classId === null ? [] : state.program.classFact({ file, id: fact.classId }).decorators;

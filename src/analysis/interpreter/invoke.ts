@@ -20,7 +20,7 @@ import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from '
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
-/** What a function does, in the transaction that each call of it runs in. */
+/** Wraps a function's effects in the transaction that it is bound to, if any. */
 function bodyOf(state: InterpreterState, { within }: FunctionValue, body: readonly Node[]): readonly Node[] {
   if (within === undefined || body.length === 0) return body;
   const { file, start } = within.site.span;

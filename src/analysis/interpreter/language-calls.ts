@@ -2,19 +2,19 @@ import type { CallFact } from '../../ir/facts.js';
 import { union, UNKNOWN, type Value } from '../domain/values.js';
 import type { Call } from './calls.js';
 
-/** Whether a call is one of a method of this object of the language. */
+/** True if the receiver is the built-in with this name, such as `Promise`. */
 export function isOf({ receiver }: Call, name: string): boolean {
   return receiver?.kind === 'name' && receiver.name === name;
 }
 
-/** Where what timers give their function begins. */
+/** For each timer, the index of the first argument that it forwards to its callback. */
 const TIMERS: ReadonlyMap<string, number> = new Map([
   ['setTimeout', 2],
   ['setImmediate', 1],
   ['nextTick', 1],
 ]);
 
-/** What a timer gives the function that it runs. */
+/** Returns the arguments that a timer passes to its callback. */
 export function givenByTimer(call: Call): readonly Value[] {
   const start = TIMERS.get(nameOf(call));
   return start === undefined ? [] : call.args.slice(start);
@@ -25,7 +25,7 @@ export function isTimer(call: Call): boolean {
   return isInterval(call) || TIMERS.has(nameOf(call));
 }
 
-/** Whether a function is run again and again from now on: each time is a task of its own. */
+/** True for `setInterval`. Each run of its callback is a separate task. */
 export function isInterval(call: Call): boolean {
   return nameOf(call) === 'setInterval';
 }
@@ -34,10 +34,10 @@ function nameOf({ method, fact: { callee } }: Call): string {
   return method ?? (callee.kind === 'name' ? callee.name : '');
 }
 
-/** What a list of which nothing is known gives. */
+/** Placeholder arguments for spreading an unknown list. */
 const ANYTHING: readonly Value[] = [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN];
 
-/** A call with the items of lists that are spread, `place(order, ...rest)`, in their places. */
+/** Expands spread arguments into their items: `place(order, ...rest)`. */
 export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'fact' | 'args'> {
   if (!fact.args.some(({ kind }) => kind === 'spread')) return { fact, args };
   const itemsAt = (arg: Value, index: number): readonly Value[] =>
@@ -52,7 +52,7 @@ export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'f
   };
 }
 
-/** What waiting for a combinator of promises gives. */
+/** Returns the awaited result of `Promise.all`, `Promise.race` and the like. */
 export function promiseValue(call: Call): Value {
   const [first] = call.args;
   if (first?.kind === 'array' && (call.method === 'race' || call.method === 'any')) return union(...first.items);

@@ -17,7 +17,7 @@ export interface Place {
   readonly self: Value;
 }
 
-/** What a variable or a field holds; where that is a text, functions may put others there. */
+/** Combines the initial value of a variable or field with later assignments. Strings and functions are joined with the assigned values. */
 export function orLater(state: InterpreterState, value: Value, place: Place): Value {
   const { self } = place;
   const facts = state.program.facts(place.file);
@@ -33,7 +33,7 @@ export function orLater(state: InterpreterState, value: Value, place: Place): Va
   return isGiven || isTold(later) ? either(value, later) : value;
 }
 
-/** A bus within the process may only stand in until a method has connected to a broker: then it is the client of that. */
+/** Returns the broker client that a method later assigns in place of an in-process bus, or else the value. */
 export function orBroker(state: InterpreterState, value: Value, place: Place): Value {
   const transportOf = (each: Value): string | null => {
     const matcher =
@@ -44,12 +44,12 @@ export function orBroker(state: InterpreterState, value: Value, place: Place): V
   return alternatives(assignedLater(state, place)).find((each) => transportOf(each) === 'broker') ?? value;
 }
 
-/** Whether what assigns to something, or puts something into it, may leave another one there: a queue that is given a task stays the same. */
+/** True if the target may be reassigned rather than only mutated: adding a task to a queue does not replace the queue. */
 export function mayBeReplaced(value: Value, facts: FileFacts, target: string): boolean {
   return value.kind !== 'external' || value.madeAt === undefined || isReplaced(facts, target);
 }
 
-/** What functions put into a variable or a field that says nothing by itself: they are run to see. */
+/** Interprets the functions that assign a variable or field, and returns the assigned value. */
 export function assignedLater(state: InterpreterState, { file, target, key, self }: Place): Value {
   for (const fact of assignersOf(state.program.facts(file), target)) {
     if (self.kind === 'instance' && fact.classId !== self.ref.id) continue;
@@ -77,7 +77,7 @@ export function assignedLater(state: InterpreterState, { file, target, key, self
   return state.assigned.get(key) ?? UNKNOWN;
 }
 
-/** What a setter is given: what the constructor assigns to its property. */
+/** Returns a setter's argument: the value that the constructor assigns to its property. */
 function givenTo(state: InterpreterState, self: Value, fact: FunctionFact): readonly Value[] {
   if (self.kind !== 'instance' || !isSetter(fact) || fact.name === null) return [];
   return [constructorField(state, self.ref, fact.name)];

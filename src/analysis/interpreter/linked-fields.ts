@@ -9,10 +9,10 @@ import { valueAt } from './allocation-sites.js';
 import { chainOf } from './class-hierarchy.js';
 import type { InterpreterState } from './state.js';
 
-/** Calls that link objects; more of them tell nothing new. */
+/** Maximum number of linking calls to evaluate. */
 const MOST_LINKS = 60;
 
-/** What the last one of a chain has: it is told, and false. */
+/** The successor of the last object in a chain: a known, falsy value. */
 const NOBODY: Value = { kind: 'string', value: '' };
 
 const followed = new WeakMap<Program, Set<string>>();
@@ -24,10 +24,7 @@ interface Field {
   readonly name: string;
 }
 
-/**
- * What follows an object in a chain of its own kind. The type of the field would allow any of them; the calls that link them say which one it is,
- * `check.setNext(save).setNext(tell)`, and behind the last one comes nothing. The value itself where there is no such chain.
- */
+/** Returns an object's successor in a chain built by `check.setNext(save).setNext(notify)`, which is more precise than the field's type. Returns `declared` if there is no chain. */
 export function linkedValue(state: InterpreterState, { ref, owner, name }: Field, declared: Value): Value {
   const kinds = alternatives(declared).filter(
     (value): value is InstanceValue => value.kind === 'instance' && value.isGuess,
@@ -49,7 +46,7 @@ export function linkedValue(state: InterpreterState, { ref, owner, name }: Field
   return next(ref).length === 0 ? NOBODY : union(...next(ref));
 }
 
-/** Runs the calls of a method by this name, wherever they are, once: they note what they put into fields. */
+/** Evaluates the calls of this method name once, to record their field assignments. */
 function followLinks(state: InterpreterState, method: string): void {
   const known = followed.get(state.program) ?? new Set();
   followed.set(state.program, known);

@@ -69,7 +69,7 @@ function withOwnScope(frame: Frame): Frame {
 
 const ITERATORS = ['[Symbol.asyncIterator]', '[Symbol.iterator]'];
 
-/** Going over something of the project calls what it says for that. */
+/** Calls the iterator method of a project object that a loop iterates over. */
 function runIterators(state: InterpreterState, frame: Frame, over: Value, at: Expression): void {
   for (const each of alternatives(over)) {
     if (each.kind !== 'instance' && each.kind !== 'object') continue;
@@ -80,7 +80,7 @@ function runIterators(state: InterpreterState, frame: Frame, over: Value, at: Ex
   }
 }
 
-/** Where a function reads what a loop goes over: `const orders = await repository.find()`. */
+/** Returns the position of the `await` that loads a loop's items: `const orders = await repository.find()`. */
 export function readAt({ scope }: Frame, over: Expression | null): { readonly readAt?: number } {
   const read = over?.kind === 'name' ? definitionOf(scope, over.name) : over;
   return read?.kind === 'await' ? { readAt: read.start } : {};
@@ -100,7 +100,7 @@ function isEndless(
   return allSteps(body).every((step) => step.kind !== 'return' && !(step.kind === 'jump' && step.by === 'break'));
 }
 
-/** Whether a condition asks for a field that a method sets by which the object is stopped. */
+/** True for `while (this.running)` if a method such as `stop()` assigns that field. */
 function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition: Expression): boolean {
   const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
   if (asked?.kind !== 'member' || asked.object.kind !== 'this' || classRef === null) return false;
@@ -121,10 +121,10 @@ function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition:
   );
 }
 
-/** A list of more steps than this is taken for a list of items that are alike. */
+/** Maximum length of a list of functions or instances that is unrolled. */
 const MOST_STEPS = 8;
 
-/** The rounds of a loop that differ: objects and functions of the project that are listed one by one all have their turn, and names of modules that are loaded in it, or of events that are listened to. */
+/** Returns the values to run the body with. Short lists of functions or instances are unrolled, as are module, event and method names; others are merged. */
 export function roundsOver(over: Value, body: readonly Step[]): readonly Value[] {
   if (isEmptyList(over)) return [];
   const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
@@ -163,7 +163,7 @@ const assignsByKey = oncePerObject((body: readonly Step[]) =>
   ),
 );
 
-/** Tells whether code has such a call. */
+/** Returns a memoized test of whether a body contains a matching call. */
 function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
   return oncePerObject((body: readonly Step[]) => expressionsBelow(body).some((e) => e.kind === 'call' && isMeant(e)));
 }
@@ -189,7 +189,7 @@ export function rowsOf(value: Value): string | null {
   return row?.kind === 'external' ? row.target : (items.map(madeOfRow).find((target) => target !== null) ?? null);
 }
 
-/** The table whose columns an object has, where they are all of one. */
+/** Returns the table that an object's column values come from, if there is exactly one. */
 function madeOfRow(item: Value): string | null {
   const fields = item.kind === 'object' ? [...item.fields.values()].flatMap(alternatives) : [];
   const [table = null, other] = new Set(

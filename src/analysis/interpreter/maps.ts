@@ -31,7 +31,7 @@ export function valuesIn({ declared, values, keyed }: MapValue): readonly Value[
   return [...declared, ...values, ...[...keyed.values()].flat()];
 }
 
-/** What a call on a map yields; null: it goes through it. */
+/** Returns the result of a method call on a map. Null for `forEach`, which the caller handles. */
 export function callMap(
   state: InterpreterState,
   map: MapValue,
@@ -52,13 +52,13 @@ export function callMap(
   }
 }
 
-/** What tells a key from others: a text that can't be another one, or a class. */
+/** Returns the identity of a key that is a constant string or a class, or else null. */
 function nameOf(key: Value): string | null {
   if (key.kind === 'class') return classKey(key.ref);
   return key.kind === 'string' && key.varies !== true ? `'${key.value}'` : null;
 }
 
-/** What was put there under a key, or under one that is not known; where nothing was, what the type of the map says. A list that it may hold is that of the key alone. */
+/** Returns the values stored under this key or an unknown one, or else the declared value type. Each key gets its own list. */
 function heldUnder(map: MapValue, name: string): Value {
   const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
   if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
@@ -77,7 +77,7 @@ function tells(value: Value): boolean {
   return value.kind === 'array' ? value.items.some(tells) : value.kind !== 'unknown';
 }
 
-/** Things are found again, data is not looked at. Of very many keys, only the first are told apart. */
+/** Stores a value, ignoring plain data. Only the first `MOST_ITEMS` keys are tracked separately. */
 function put(map: MapValue, name: string | null, value: Value): void {
   if (name !== null && (map.keyed.has(name) || map.keyed.size < MOST_ITEMS)) {
     const own = map.keyed.get(name) ?? [];

@@ -126,7 +126,7 @@ function objectMember(
     : field;
 }
 
-/** A table that is kept under its name: of many, the one that has it, or one that has none. */
+/** Picks the model with this name from values stored under a dynamic key, or gives the name to a model of their type. */
 function named(state: InterpreterState, value: Value, name: string): Value {
   const all = alternatives(value);
   const own = all.find((each) => each.kind === 'external' && each.target === name);
@@ -139,7 +139,7 @@ function named(state: InterpreterState, value: Value, name: string): Value {
   return modelNamed(state, { ...first, target: name }, name);
 }
 
-/** A model that is asked for by its name: the class of the project that has it, or else one with the methods that were added to it. */
+/** Resolves a model by name: the project's class for it, or else the library's model with its added methods. */
 function modelNamed(state: InterpreterState, model: ExternalValue, name: string): Value {
   const type = `${model.module}:${model.type}`;
   const own = state.catalog.type(type)?.isEntity === true ? classOfModel(state, type, name) : null;
@@ -181,7 +181,7 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
   );
 }
 
-/** What an adapter says a member yields; what the receiver carries goes along. */
+/** Converts an adapter's `Yield` to an abstract value, which inherits the receiver's transaction and target. */
 export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: readonly Value[]): Value {
   const carried =
     receiver === null
@@ -224,7 +224,7 @@ export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: 
   return given.kind === 'union' ? union(...given.of.map(rebind)) : rebind(given);
 }
 
-/** A method of a class or of its bases: where it is declared. A static one may share its name with another: `Mail.send(order)` makes a mail and calls its `send()`. */
+/** Finds a method in a class or its bases. A static and an instance method may share a name: `Mail.send(order)` creates a mail and calls its `send()`. */
 export function methodOf(
   state: InterpreterState,
   ref: ClassRef,
@@ -286,7 +286,7 @@ function instanceMember(
   return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
 }
 
-/** Of the functions that the objects of a class have in a field, those that this one was made with. */
+/** Narrows a field's possible functions to those passed to this instance's constructor. */
 function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance' }>): Value {
   const own =
     field.kind === 'union' && functions !== undefined
@@ -295,7 +295,7 @@ function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance'
   return own.length === 0 ? field : union(...own);
 }
 
-/** What an object holds that keeps the handle of a transaction: it is in that. */
+/** Propagates an object's transaction to the value of its field. */
 function kept(field: Value, transaction: TransactionRef): Value {
   if (transaction.kind === 'none') return field;
   if (field.kind === 'union') return union(...field.of.map((each) => kept(each, transaction)));
@@ -340,7 +340,7 @@ export function fieldValue(state: InterpreterState, ref: ClassRef, name: string)
   return lookAt(state.lists, value);
 }
 
-/** Whether the code says more of a field than its type: which functions that object was given, or which steps a list has, `[new Charge(), new Ship()]`. */
+/** True if the value is more precise than the field's type: an instance with an allocation site, or a list such as `[new Charge(), new Ship()]`. */
 function isToldApart(value: Value): boolean {
   return value.kind === 'instance'
     ? value.ref.madeAt !== undefined
@@ -384,7 +384,7 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
   return [later, declared, initial, given].find(isKnown) ?? UNKNOWN;
 }
 
-/** A queue, topic, table or router whose declared type does not say which one, or an in-process bus that is made there: what the field is given may. */
+/** True if the initializer may identify what the type does not: which queue, topic, table, router or new in-process bus the field holds. */
 function isOfSomeOne({ catalog }: InterpreterState, value: Value, given: Expression | null): boolean {
   if (value.kind !== 'external' || value.token !== null) return false;
   const type = `${value.module}:${value.type}`;
