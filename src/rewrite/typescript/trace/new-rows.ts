@@ -6,7 +6,7 @@ import { bare, endsOf, keyOf } from './origins.js';
 import { textOf, type RowChange } from './row-changes.js';
 import type { Frame } from './trace.js';
 
-/** Whether a change goes to the row that one of the inserts among `changes` has returned. */
+/** True if `change` updates the row returned by one of the inserts in `changes`. */
 export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowChange[]): boolean {
   // The parameters of SQL do not tell which column they are compared with.
   const isByOtherColumn = /\bWHERE\s+(?!\W?id\W?\s*=\s*(?:\?|\$\d+)\s*(?:['"`]|$))/i.test(
@@ -33,7 +33,7 @@ function listOf(name: ts.Node): ts.Node | undefined {
   return (ts.getCombinedNodeFlags(pattern.parent) & ts.NodeFlags.Const) !== 0 ? pattern.parent.initializer : undefined;
 }
 
-/** Reads `row`, `row.id`, `'id', row.id`, `{ id: row.id }` and `where: { id: row.id }`. */
+/** Returns the id expression in criteria such as `row`, `row.id`, `'id', row.id`, `{ id: row.id }` or `where: { id: row.id }`. */
 function idAmong([first, ...rest]: readonly ts.Node[]): ts.Expression | undefined {
   if (first === undefined) return undefined;
   if (ts.isStringLiteralLike(first)) return first.text === 'id' || first.text === '=' ? idAmong(rest) : undefined;

@@ -1,4 +1,4 @@
-/** The callbacks that hear how a publish has ended. */
+/** The callbacks passed to `subscribe` on the observable that a publish returns. */
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -43,7 +43,7 @@ export function onlyReports(callback: ts.Node, at: Frame): boolean {
   return reports(callback.body);
 }
 
-/** Whether `flowOf` sees that a continuation settles the promise of its executor, if it does. */
+/** True if the continuation does not settle the enclosing `new Promise`, or does so in a form that `flowOf` recognises. */
 export function isFollowed(continuation: ts.CallExpression, at: Frame): boolean {
   const names = identifiersIn(continuation).map((name) => settlerOf(name, at));
   if (names.every((name) => name === null)) return true;

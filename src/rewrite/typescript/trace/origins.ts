@@ -31,7 +31,7 @@ export function valuesOf(code: Code, node: ts.Node, depth = 0): readonly ts.Node
 /** Returns the values of a property in the object literals that a node stands for. */
 export function propertiesOf(code: Code, object: ts.Node, name: string, depth = 0): readonly ts.Node[] {
   return getOrMake(knownValues(code, object), `${depth}.${name}`, () =>
-    limited(findProperties(code, object, name, depth)),
+    dedupeIfLong(findProperties(code, object, name, depth)),
   );
 }
 
@@ -48,20 +48,20 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
     });
 }
 
-/** Follows names and properties as far as the source tells. */
+/** Resolves names and properties transitively, and returns the nodes that cannot be resolved further. */
 export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
   return getOrMake(knownValues(code, given), depth, () => {
     const node = bare(given);
     const values = valuesOf(code, node, depth);
-    return values.length === 0 ? [node] : limited(values.flatMap((each) => endsOf(code, each, depth + 1)));
+    return values.length === 0 ? [node] : dedupeIfLong(values.flatMap((each) => endsOf(code, each, depth + 1)));
   });
 }
 
 const knownValues = oncePerView((_code, _node: ts.Node) => new Map<number | string, readonly ts.Node[]>());
 
-/** With many lines like `filter = { ...filter, id }`, the ways to one value multiply. A long list has each value once. */
-function limited(values: readonly ts.Node[]): readonly ts.Node[] {
+/** Deduplicates a long list. Repeated lines like `filter = { ...filter, id }` multiply the paths to one value. */
+function dedupeIfLong(values: readonly ts.Node[]): readonly ts.Node[] {
   return values.length > MAX_VALUES ? [...new Set(values)] : values;
 }
 
@@ -77,7 +77,7 @@ export function keyOf({ name }: ts.ObjectLiteralElementLike): string {
   return name?.getText().replace(/['"]/g, '') ?? '';
 }
 
-/** All code that goes into a value. */
+/** All nodes that a value transitively depends on (its backward slice). */
 export interface Origin {
   readonly nodes: { has(node: ts.Node): boolean; some(test: (node: ts.Node) => boolean): boolean };
   /** False if it also depends on a parameter, or on a field that is injected. */
@@ -179,7 +179,7 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
   const assigned = isConstant
     ? []
     : assignedTo(source, name).filter((each) => findVariable(each, name) === declaration);
-  return [declaration.initializer ?? [], assigned].flat().filter(isSomething);
+  return [declaration.initializer ?? [], assigned].flat().filter(isNotNullish);
 }
 
 function valuesOfField(field: ts.PropertyAccessExpression): readonly ts.Node[] {
@@ -190,7 +190,7 @@ function valuesOfField(field: ts.PropertyAccessExpression): readonly ts.Node[] {
     .flatMap((member): ts.Node | readonly ts.Node[] =>
       ts.isPropertyDeclaration(member) ? (member.initializer ?? []) : member,
     );
-  return [...declared, ...assignedTo(owner, `this.${field.name.text}`)].filter(isSomething);
+  return [...declared, ...assignedTo(owner, `this.${field.name.text}`)].filter(isNotNullish);
 }
 
 function exportsOf(code: Code, file: string, name: string, depth: number): readonly ts.Node[] {
@@ -214,6 +214,6 @@ function exportsOf(code: Code, file: string, name: string, depth: number): reado
   return valuesOfName(code, name, topLevel(code, file, name, 1) ?? source, depth + 1);
 }
 
-function isSomething(node: ts.Node): boolean {
+function isNotNullish(node: ts.Node): boolean {
   return node.kind !== ts.SyntaxKind.NullKeyword && !(ts.isIdentifier(node) && node.text === 'undefined');
 }

@@ -1,4 +1,4 @@
-/** Tells what an external call does, by the package that it resolves to. */
+/** Classifies an external call by the package that it resolves to. */
 import { outsideClients, type OutsideEffect } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../editing/ast.js';
@@ -9,10 +9,10 @@ import { calledBy, endsOf, keyOf, packageExportOf } from './origins.js';
 import type { ExternalStep } from './trace.js';
 import { useOf } from './uses.js';
 
-/** `event` has listeners in the process. */
+/** `event` is an in-process event, delivered to local listeners. */
 export type Effect = OutsideEffect | 'event' | 'unknown';
 
-/** A helper that does several things is named after the first of these. */
+/** In order of priority: a helper with several effects is classified by the first that it has. */
 const BY_WEIGHT: readonly Effect[] = [
   'payment',
   'storage',

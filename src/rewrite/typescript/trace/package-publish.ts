@@ -58,7 +58,7 @@ export function isPlainFunction({ client, call }: PublishStep): boolean {
   return client === unwrap(call.expression);
 }
 
-/** Returns the destination of a call's rows, such as `EventPublisher.publish`. */
+/** Returns the destination stored in the call's outbox rows, such as `EventPublisher.publish`. */
 export function callName(code: Code, step: PublishStep): string {
   if (isPlainFunction(step)) return step.method;
   const object = calledObject(code, step);

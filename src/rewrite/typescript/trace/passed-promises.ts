@@ -9,10 +9,10 @@ import { findChain, isInvocation } from './queries.js';
 import { ancestorsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
 
-/** For each frame, the call that awaits an argument. */
+/** Per frame, maps a promise argument to the wrapper call that awaits it. */
 const wrappersIn = oncePerObject((_: Frame) => new Map<ts.Node, ts.CallExpression>());
 
-/** Records that an `await` always waits for an argument whose work has been traced in the caller. Returns false for any other. */
+/** If this `await` always waits for an argument already traced in the caller, records the wrapper and returns true. */
 export function followArgument(code: Code, node: ts.AwaitExpression, frame: Frame): boolean {
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
@@ -34,7 +34,7 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Fram
   return isTraced && isOnEveryPath;
 }
 
-/** Like `useOf`, through such wrappers. */
+/** Like `useOf`, but follows the promise through wrappers recorded by `followArgument`. */
 export function useIn({ frame, node }: Level): Use {
   const use = useOf(node);
   const wrapper = use.kind === 'value' ? wrappersIn(frame).get(use.node) : undefined;

@@ -14,7 +14,7 @@ const MAX_WRITES = 20;
 
 /** Which of a service's pools leads to the database with the outbox. */
 export interface PoolChoice {
-  /** Empty if the source does not tell. */
+  /** Empty if the choice is ambiguous. */
   readonly chosen: readonly PoolInstance[];
   readonly others: readonly PoolInstance[];
   /** Whether the chosen ones are a single pool in each process. */
@@ -74,7 +74,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     : [];
   const isSingle = chosen.every(
     (one) =>
-      (defaultOf(code, one) !== null || countRuns(code, one.at) === 1) &&
+      (sharedPoolKeyOf(code, one) !== null || countRuns(code, one.at) === 1) &&
       chosen.every((other) => isSamePool(code, one, other)),
   );
   const others = all.filter((each) => !chosen.includes(each));
@@ -108,7 +108,7 @@ export function isRoutedReplica(code: Code, { at, name }: PoolInstance): boolean
   );
 }
 
-/** A client class of which the service makes several objects, each with its own address. */
+/** True for a client class that the service instantiates several times, with possibly different addresses. */
 function hasManyObjects(code: Code, node: ts.Node): boolean {
   return ts.isClassLike(node) && countInstances(code, node, 0) > 1 && !hasPlainOptions(node);
 }
@@ -131,7 +131,7 @@ export function isJoinedAt(node: ts.Node): boolean {
 
 function isSamePool(code: Code, one: PoolInstance, other: PoolInstance): boolean {
   if (one.at === other.at || areAlternatives(one.at, other.at)) return true;
-  if (defaultOf(code, one) !== null) return defaultOf(code, one) === defaultOf(code, other);
+  if (sharedPoolKeyOf(code, one) !== null) return sharedPoolKeyOf(code, one) === sharedPoolKeyOf(code, other);
   return one.at.getText() === other.at.getText() && [one.at, other.at].some(findsRepeats(code));
 }
 
@@ -146,8 +146,8 @@ function isAlike(one: PoolInstance, other: PoolInstance): boolean {
   );
 }
 
-/** Names the pool if a process has only one of its kind, however often the maker runs. */
-function defaultOf(code: Code, { maker }: PoolInstance): string | null {
+/** Returns a key for a pool that is shared per process, however often it is created. Null for other pools. */
+function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
   if (tokenOf(code, maker) !== null) return hasOwnName(maker) ? null : 'nest';
   const name = nameOf(code, maker);
   if (name === 'mongoose:connect') return name;
@@ -189,7 +189,7 @@ function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolIns
   return all.filter((_, at) => (counts[at] ?? 0) >= Math.max(1, enough));
 }
 
-/** What Objection's models are bound to. */
+/** Returns the origins of the arguments of Objection's `Model.knex(…)`. */
 const findBound = oncePerService((code, _: null) =>
   findInSources(code, /Model\.knex\(\w/, ts.isCallExpression)
     .filter(({ expression }) => expression.getText().endsWith('Model.knex'))

@@ -10,12 +10,12 @@ import { fileOf } from './trace.js';
 
 const MAX_DEPTH = 4;
 
-/** A pool, followed from its maker through the factories that return it. */
+/** A pool, traced from its creation site (`maker`) through the factories that return it. */
 export interface PoolInstance {
   readonly maker: Maker;
   /** The maker, or the call of the outermost factory. */
   readonly at: ts.Node;
-  /** Of the variable, field or class that holds it. */
+  /** The name of the variable, field or class that holds the pool. */
   readonly name: string;
   /** `process`: a module, field or container holds it. `call`: the function that gets it closes it, or drops it. */
   readonly lifetime: 'process' | 'call' | 'unknown';

@@ -9,17 +9,17 @@ import { baseOf, isOfNestModule } from './pools.js';
 import { findInSources, isImported } from './sources.js';
 import { fileOf } from './trace.js';
 
-/** By what Nest gives a pool. */
+/** The injection token under which Nest provides a pool. */
 export interface Token {
   readonly text: string;
   readonly package: string;
 }
 
-/** Each matches `package:export` of a callee. */
+/** How an ORM creates pools. `value` and `promise` match a callee's `package:export`; `mention` preselects files. */
 interface Makers {
   readonly mention: RegExp;
   readonly value: RegExp;
-  /** Those that return a promise of it. */
+  /** Callees that return a promise of the pool. */
   readonly promise?: RegExp;
   readonly modules?: readonly NestModule[];
 }
@@ -118,7 +118,7 @@ export function returnsPromise(code: Code, node: Maker): boolean {
   return makersOf(code)?.promise?.test(nameOf(code, node)) === true;
 }
 
-/** Any other file that nothing imports may be the entry of a process, whose scopes need the join, too. */
+/** True for a tool's config file that nothing imports. Other unimported files may be entry points, which need `joinPool` too. */
 function isForTool(code: Code, file: string): boolean {
   return /(?:data-?source|config)[^/]*$/i.test(file) && !isImported(code, file);
 }
@@ -151,7 +151,7 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
   return found?.token ?? null;
 }
 
-/** A connection with a name has another token. */
+/** True for a named Nest connection, which has a different injection token from the default one. */
 export function hasOwnName(node: ts.Node): boolean {
   const given = ts.isCallExpression(node) ? [...node.arguments] : [];
   if (node.getText().startsWith('KnexModule') && given.length > 1) return true;

@@ -43,7 +43,7 @@ export function findsRepeats(code: Code): (node: ts.Node) => boolean {
   };
 }
 
-/** Beside Nest's module, a `new DataSource` is that module's own, or the migration tool's if it is the only one and nothing starts it. */
+/** True for a `new DataSource` inside `TypeOrmModule.forRoot`, or the only one outside it if never initialized (the migration tool's). */
 export function isOfNestModule(code: Code, node: ts.Node): boolean {
   const isModule = (each: ts.Node): boolean =>
     ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
@@ -122,7 +122,7 @@ export function baseOf({ heritageClauses }: ts.ClassLikeDeclaration): ts.Express
   return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
 
-/** Returns how often the source shows that a node runs, at least 1. A loop counts as 2. */
+/** Estimates how many times a node runs, at least 1. A loop counts as 2. */
 export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   if (depth > MAX_DEPTH) return 1;
   const fn = enclosingFunction(node);
@@ -132,14 +132,14 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   if (owner !== undefined && (fn === null || ts.isConstructorDeclaration(fn)))
     return countInstances(code, owner, depth + 1);
   if (fn === null) return 1;
-  const kept = keptBy(fn);
+  const kept = findOuterAssignment(fn);
   if (kept !== null)
     return owner !== undefined && kept.startsWith('this.') ? countInstances(code, owner, depth + 1) : 1;
   const callers = code.callersOf(fn).filter((call) => sourcesOf(code).some(({ file }) => file === fileOf(call)));
   return Math.max(1, sum(callers.slice(0, 2).map((call) => countRuns(code, call, depth + 1))));
 }
 
-/** Whether a node stands under `if (!Class.instance)`. */
+/** True if the node is guarded by `if (!Class.instance)`. */
 function isOfSingleton(node: ts.Node, { name }: ts.ClassLikeDeclaration): boolean {
   const guard = ts.findAncestor(node, ts.isIfStatement);
   const [, field, owner] = /^!((\w+)\.\w+)$/.exec(guard?.expression.getText() ?? '') ?? [];
@@ -164,7 +164,7 @@ export function isRepeated(node: ts.Node): boolean {
 }
 
 /** Returns the variable or field outside a function that it assigns, as the getter of a singleton does. */
-function keptBy(fn: FunctionNode): string | null {
+function findOuterAssignment(fn: FunctionNode): string | null {
   const found = findIn(fn, (node) => {
     if (!ts.isBinaryExpression(node) || !isAssignment(node) || ts.isElementAccessExpression(node.left)) return false;
     const declaration = findVariable(node, node.left.getText().split('.')[0] ?? '');
@@ -173,7 +173,7 @@ function keptBy(fn: FunctionNode): string | null {
   return found !== undefined && ts.isBinaryExpression(found) ? found.left.getText() : null;
 }
 
-/** A class that no code constructs is made once, by dependency injection. */
+/** Estimates the number of instances. A class that no code constructs counts as one, created by dependency injection. */
 export function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth: number): number {
   if (depth > MAX_DEPTH) return 1;
   const subclasses = usesOf(code, owner, ts.isClassLike, baseOf).map((each) => countInstances(code, each, depth + 1));

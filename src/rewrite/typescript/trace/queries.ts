@@ -78,7 +78,7 @@ function searchesRows({ node, method }: Link): boolean {
   return method === 'find' && isPredicate && other === undefined && useOf(node).kind === 'value';
 }
 
-/** Nor is `rows.forEach(…)`. The same method of a cursor or a builder runs its query. */
+/** True for `rows.forEach(…)`, which is not a query. On a cursor or a builder, the same method does run the query. */
 function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
   return (
     /^(?:forEach|map|flatMap|filter)$/.test(method) && orm.lazy?.test(type ?? '') !== true && !/Cursor/.test(type ?? '')
@@ -236,13 +236,13 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
   );
 });
 
-/** True if the run time gives each borrower of a connection its own settings. Prisma hands out no connections. */
+/** True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose connections. */
 function followsSessions({ isJoined, context: { workspace, service } }: Code): boolean {
   const has = (name: string): boolean => findCodeFile(workspace, service, name) !== null;
   return isJoined && service.orm !== 'prisma' && (has('pool/session') || !has('pool/lease'));
 }
 
-/** PostgreSQL holds such a lock until the scope's commit. MySQL would commit before it. */
+/** True for `LOCK TABLE` or a materialized view's refresh on PostgreSQL, which locks until the commit. MySQL would commit first. */
 const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isLock = /^(?:sql)?[\s`'"]*(?:LOCK\s+TABLE|REFRESH\s+MATERIALIZED\s+VIEW)\s[^;]*[\s;`'"]*$/i.test(
@@ -273,7 +273,7 @@ function truncates(code: Code, { node, method }: Link): boolean {
     .some((value) => value.kind !== ts.SyntaxKind.FalseKeyword);
 }
 
-/** It also commits before each statement of a schema builder. */
+/** True for a schema builder call on MySQL, which commits implicitly before each such statement. */
 function changesSchema(code: Code, { links }: Chain): boolean {
   return (
     isOnMysql(code) &&

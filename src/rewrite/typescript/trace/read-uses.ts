@@ -7,7 +7,7 @@ import { levelsOf, type Level, type Step } from './trace.js';
 const MAX_DEPTH = 40;
 const THROWS_IF_EMPTY = /or(?:Fail|Throw)|rejectOnEmpty|throwIfNotFound|\.one(?:OrNone)?\(/i;
 
-/** Whether the handler does more with the result of a read than return or log it. In doubt it does. */
+/** True if the handler does more with a read's result than return or log it, or if that is unknown. */
 export function isInspected(read: Step): boolean {
   return THROWS_IF_EMPTY.test(read.node.getText()) || isUsed(read.node, levelsOf(read), 0);
 }

@@ -15,10 +15,10 @@ import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { fileOf, isPublish, isQuery, levelsOf, rangeOf, type Frame, type PublishStep, type Step } from './trace.js';
 
-/** Traces a function's body without refusing or asking. */
+/** Traces a function's body without recording refusals or questions. */
 export type TraceQuietly = (root: Frame) => readonly Step[];
 
-/** Returns the entry of the table for a call of a client, if a row can hold its arguments. */
+/** Returns the `RepeatedClient` that matches a call, if its arguments can be stored in an outbox row. */
 export function repeatedClientOf(code: Code, call: ts.CallExpression, frame: Frame | null): RepeatedClient | undefined {
   const client = findRepeatedClient(clientTypeOf(code, call), methodOf(call));
   const [first] = call.arguments;
@@ -37,7 +37,7 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
   return callee?.kind === 'external' ? `${callee.module}:${callee.type ?? ''}` : '';
 }
 
-/** Tells whether a call enters a wrapper that only publishes, and whose own call of the broker cannot be captured. */
+/** Recognises a call of a wrapper that only publishes, and whose own broker call cannot be captured. Null otherwise. */
 export function findEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
   return getOrMake(knownEntries(code.view), call, () => readEntry(code, call, trace));
 }
@@ -100,7 +100,7 @@ function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
   return /^(?:write|enqueueEvents?)$/.test(methodOf(send)) || code.resolved(send)?.awaited !== true;
 }
 
-/** A function that only flushes is no entry. */
+/** Returns the buffer behind a publish if the entry function adds to it. Null if that function only flushes. */
 function filledBuffer(step: PublishStep): ts.Node | null {
   const buffer = findBuffer(step);
   const entry = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';
@@ -108,7 +108,7 @@ function filledBuffer(step: PublishStep): ts.Node | null {
   return ['push', 'unshift', 'add', 'set'].some(fills) ? buffer : null;
 }
 
-/** An argument that comes back from a row has only the methods of JSON values. */
+/** True if `fn` calls an argument, or a method of one that JSON values lack. That would fail after storage in an outbox row. */
 function callsItsArguments(fn: FunctionNode): boolean {
   const names = fn.parameters.flatMap(({ name }) => bindingNames(name));
   const isOnArgument = (node: ts.Node): boolean =>

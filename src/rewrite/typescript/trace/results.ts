@@ -22,13 +22,13 @@ export interface ResultUses {
   swallowsError: boolean;
   /** Where the code keeps the id of a job. */
   readonly ids: ts.Node[];
-  /** Uses of which only the owner can say whether the stand-in serves them. */
+  /** Uses for which the user must decide whether the stand-in result is good enough. */
   readonly escapes: ts.Node[];
   /** Uses that need the broker's own answer. */
   readonly needs: ts.Node[];
 }
 
-/** How a value holds the result. A promise of a value counts as that value. */
+/** Where the publish result is within a value. A promise of a value counts as that value. */
 export interface Held {
   /** The number of arrays around it. */
   readonly lists: number;
@@ -110,7 +110,7 @@ export class ResultWalk {
     }
   }
 
-  /** In `const [user, job] = await Promise.all([find(), add()])`, only `job` does. */
+  /** True if the element may hold the result. In `const [user, job] = await Promise.all([find(), add()])`, only `job` does. */
   private mayHold({ initializer }: { readonly initializer?: ts.Expression }, element: ts.BindingElement): boolean {
     const all = initializer !== undefined && ts.isAwaitExpression(initializer) ? initializer.expression : undefined;
     const [list] = all !== undefined && ts.isCallExpression(all) && methodOf(all) === 'all' ? all.arguments : [];

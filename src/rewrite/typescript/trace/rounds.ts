@@ -1,4 +1,4 @@
-/** Loops whose rounds each write and publish. A round is one transaction, and the code before and after the loop is apart from it. */
+/** Loops that write and publish in each iteration (round). Each round is one transaction, separate from the code around the loop. */
 import { transactionsOf, type Finding, type Publish, type Write } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { isWithin, sideOf } from '../../../core/place.js';
@@ -15,7 +15,7 @@ export interface Rounds {
   readonly parts: readonly (readonly Finding[])[];
 }
 
-/** Divides a handler at its loops. Returns null if it has none to divide at, or if an event would be left without its write. */
+/** Splits a handler at its loops. Returns null if no loop qualifies, or if a publish would be separated from its write. */
 export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Rounds | null {
   const bodies = [...new Set(findings.flatMap((finding) => roundOf(fn, finding) ?? []))];
   if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsAlone(fn, each))))
@@ -50,7 +50,7 @@ function commitsAlone(fn: FunctionNode, write: Write): boolean {
   );
 }
 
-/** Returns the body of the innermost loop in which a publish tells of a write of the same round. */
+/** Returns the body of the innermost loop in which the publish belongs to a write of the same iteration. */
 function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
   const publish = siteOf(fn, finding.publish);
   const isRound = (node: ts.Node): node is ts.Block =>

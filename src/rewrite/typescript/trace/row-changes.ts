@@ -15,11 +15,11 @@ import type { QueryStep } from './trace.js';
 export interface RowChange {
   readonly step: QueryStep;
   readonly kind: 'insert' | 'update';
-  /** An insert that expects its key to be taken, and so waits for whoever holds it. */
+  /** True for an insert that expects a duplicate key, and so waits for the transaction that holds that key. */
   readonly isKeyed: boolean;
   /** In lower case and without a plural ending, so that a model and its table have one name. */
   readonly table: string;
-  /** The arguments that choose its rows. In doubt, all of them. */
+  /** The arguments that select the rows, or all arguments if that is unknown. */
   readonly criteria: readonly ts.Node[];
 }
 
@@ -31,7 +31,7 @@ const INSERTS = /^(?:insert\w*|create(?:Many\w*)?|bulkCreate|batchInsert|findOrC
 const UPDATES =
   /^(?:(?:update|patch|delete|upsert)\w*|(?:in|de)crement|del|destroy|remove|(?:soft|native)(?:Delete|Remove|Update))$/;
 
-/** Returns null for a read without a lock, and for a write whose text tells neither, such as the flush of a unit of work. */
+/** Returns null for a read without a lock, and for a write not recognisable as insert or update, such as a unit of work's flush. */
 export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   const calls = callsOf(step.node);
   const statements = statementsOf(code, step.node);
@@ -187,7 +187,7 @@ function startsBuilder(call: ts.CallExpression): boolean {
   return /^(?:update\.set|insert\.values|delete\.where)$/.test(`${methodOf(call)}.${next}`);
 }
 
-/** Many classes have a `this.repository`, each for another table. */
+/** Returns the model injected into `this.repository`, which differs per class, or else the receiver's text. */
 function modelNameOf(receiver: ts.Expression): string {
   const injections = /^this\._?(?:repo|repository|model)$/.test(receiver.getText()) ? injectionsOf(receiver) : [];
   const model = injections.find(({ expression }) => /^Inject(?:Repository|Model)$/.test(expression.getText()));

@@ -69,7 +69,7 @@ export function isInSources(code: Code, mention: RegExp | string): boolean {
   return sourcesWith(code, mention).length > 0;
 }
 
-/** A file that only exports a connection, and that no source file imports, configures the migration tool. */
+/** True if the service loads the file at run time. A connection file that no source imports only configures the migration tool. */
 export function isLoaded(code: Code, file: string): boolean {
   const { findings, subscribers } = code.context.analysis.result;
   if (findings.some(({ handler }) => handler.file === file) || subscribers.some((each) => each.file === file))

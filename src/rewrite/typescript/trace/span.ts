@@ -27,7 +27,7 @@ import { isTail, useOf } from './uses.js';
 export interface Region {
   readonly fn: FunctionNode;
   readonly statements: readonly ts.Node[];
-  /** It can be left early. Unless it has `exits`, its result is the function's. */
+  /** True if the region can exit early. Unless it has `exits`, the function returns the region's result. */
   readonly isReturned: boolean;
   /** It lies inside a transaction of the handler's own, which stores the events too. */
   readonly isInTransaction?: boolean;
@@ -78,7 +78,7 @@ export function findSpanInTransaction(
   return !span.isReturned || endsFunction(span) ? span : { ...span, exits: findExits(span.fn, span.statements) };
 }
 
-/** Like `findSpan`, for a callback that may be skipped and has no result then. The span takes in what its exits skip. */
+/** Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its exits skip. */
 export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
   return growSpan(code, handler, nodes, (span) => {
     const { fn, list, statements } = span;
@@ -95,7 +95,7 @@ export function endsFunction({ fn, statements }: StatementSpan): boolean {
   return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
 }
 
-/** The rest of a block would hold the transaction open while it waits, or have its promise awaited in a `try`. */
+/** True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned promise in a `try`. */
 function isBetterLeftOut(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
   if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
   const waits = (node: ts.Node): boolean =>
@@ -108,7 +108,7 @@ export function hasNext({ parameters }: FunctionNode): boolean {
   return parameters.some(({ name }) => name.getText() === 'next');
 }
 
-/** `withExits` returns the nodes that a span needs if it can be left early. */
+/** Grows a span around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the span can exit early. */
 function growSpan(
   code: Code,
   handler: FunctionNode,

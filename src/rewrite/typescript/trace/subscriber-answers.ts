@@ -5,7 +5,7 @@ import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 
 type Role = ExternalStep['role'] | null;
 
-/** Below a subscriber, `response.buffer()` or a helper's own `done()` is no answer to the broker, whatever its name suggests. */
+/** Corrects a call's role in a subscriber: `response.buffer()` or a helper's own `done()` does not acknowledge the message. */
 export function roleInSubscriber(role: Role, node: ts.CallExpression, frame: Frame): Role {
   if (role !== 'answer') return role;
   const { expression } = node;

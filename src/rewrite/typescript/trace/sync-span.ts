@@ -23,7 +23,7 @@ export interface CallbackWork {
   readonly successes: readonly ts.CallExpression[];
 }
 
-/** Returns the span with what a scope needs to know of it, if its function is not async and has one of the two shapes. */
+/** Adds `chain` or `callbacks` to the span of a non-async function that uses a promise chain or callback style. */
 export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts.Node[]): StatementSpan {
   if (isAsync(span.fn)) return span;
   const chain = findDiscardedChain(span, anchors);
@@ -99,7 +99,7 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 
-  /** `passed` is the error of the step before, which only goes on. */
+  /** Reads a call of the callback. `passed` names the previous step's error, which is only forwarded. */
   const readAnswer = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
     const [error, ...results] = call.arguments;
     if (call.expression.getText() !== name || findVariable(call, name)?.parent !== fn) return false;

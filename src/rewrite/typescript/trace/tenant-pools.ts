@@ -24,7 +24,7 @@ function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
   return (
     ts.isCallOrNewExpression(maker) &&
     variesInAddress(maker) &&
-    [maker, at].some((node) => isKeptByKey(code, node) || isMadeOnDemand(node))
+    [maker, at].some((node) => isStoredByKey(code, node) || isMadeOnDemand(node))
   );
 }
 
@@ -55,8 +55,8 @@ function variesInAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
   return varies;
 }
 
-/** True if the function around a pool puts it into a map under a key that the source does not fix. */
-function isKeptByKey(code: Code, pool: ts.Node): boolean {
+/** True if the enclosing function stores the pool in a map under a non-constant key. */
+function isStoredByKey(code: Code, pool: ts.Node): boolean {
   const fn = enclosingFunction(pool);
   if (fn === null) return false;
   const holder = ts.findAncestor(pool, (node) => ts.isVariableDeclaration(node) || ts.isBinaryExpression(node));

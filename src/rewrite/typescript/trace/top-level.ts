@@ -5,7 +5,7 @@ import type { Code } from './code.js';
 
 type Declaration = ts.VariableDeclaration | ts.EnumDeclaration;
 
-/** What gives a name its meaning in a file. `export *` has no names. */
+/** A top-level declaration, import or re-export. `name` is null for `export *`. */
 type Binding =
   | { readonly name: string; readonly declaration: Declaration }
   | { readonly name: string | null; readonly module: string; readonly exported?: string | undefined };

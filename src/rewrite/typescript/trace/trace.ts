@@ -5,7 +5,7 @@ import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../
 import type { Repeated } from '../stacks/repeated-clients.js';
 import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
 
-/** One activation on the way from the span down to a step. */
+/** One call frame on the stack from the span down to a step. */
 export interface Frame {
   readonly parent: Frame | null;
   /** The function that runs. For the root, the one that contains the span. */
@@ -41,7 +41,7 @@ export type FrameKind =
   | 'scope'
   /** A listener of an in-process event. */
   | 'listener'
-  /** One whose emitter waits for it. Nest logs its error and goes on. */
+  /** A listener that its emitter awaits. Nest logs its error and continues. */
   | 'awaited-listener';
 
 export interface Level {
@@ -60,7 +60,7 @@ export interface QueryStep extends Level {
   /** `needed`: the root has to be wrapped in `enlist`. `handle`: it belongs to a transaction of the span. `pool`: it has no root, and takes part only through a joined pool. */
   readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
   readonly isLazy: boolean;
-  /** Only the name of its method says that it is a query. */
+  /** True if it was recognised as a query only by its method name. */
   readonly isInferred?: boolean;
   /** It is PostgreSQL's `LOCK TABLE` or `REFRESH MATERIALIZED VIEW`. */
   readonly locksTable?: boolean;
@@ -143,7 +143,7 @@ export function nodeIn(step: Level, frame: Frame): ts.Node | null {
   return null;
 }
 
-/** Returns a search for the outermost level of a step that has a result. The steps of a frame share the search of its callers. */
+/** Builds a search that returns the outermost non-null result of `find` on a step's call stack, memoized per frame. */
 function outermost<Found>(find: (level: Level) => Found | null): (step: Level) => Found | null {
   const above = oncePerObject(({ parent, site }: Frame): Found | null =>
     parent === null || site === null ? null : search({ frame: parent, node: site }),
@@ -203,7 +203,7 @@ const findOutermostLoop = oncePerObject(
   }),
 );
 
-/** The client as the call has it, with what earlier rewrites have put around it. */
+/** Returns the receiver of a publish as written, including wrappers added by earlier rewrites. */
 export function receiverOf({ call, client }: PublishStep): ts.Expression {
   const callee = unwrap(call.expression);
   return ts.isPropertyAccessExpression(callee) ? callee.expression : client;
@@ -219,7 +219,7 @@ export const rangeOf = oncePerObject((node: ts.Node): Span => ({
   end: node.getEnd(),
 }));
 
-/** A node for a message: its text on one line, and its place. */
+/** Formats a node for a message: its text on one line, with file and line number. */
 export const describe = oncePerObject((node: ts.Node): string => {
   const text = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.');
   return `'${text.length > 60 ? `${text.slice(0, 59)}…` : text}' (${fileOf(node)}:${lineOf(node)})`;

@@ -42,7 +42,7 @@ import { checkActionCount } from './limits.js';
 import { isRuledOut } from './dead-branches.js';
 import { callbackQuestion } from '../../engine/questions/calls.js';
 
-/** A trace that cannot be refused follows no more calls than this. */
+/** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
 
 /** Lists what the statements of a span do, through every function of the project that they call. */
@@ -53,9 +53,9 @@ export class Tracer {
   private calls = 0;
   private actions = 0;
   private isBounded = true;
-  /** Counts the calls whose steps depend on the way that leads to them. */
+  /** Counts context-sensitive calls, whose steps depend on the call stack. */
   private contextual = 0;
-  /** Functions in which nothing was found. */
+  /** Cache of functions that produced no steps. */
   private readonly inert = new Set<FunctionNode>();
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were left out because their branch cannot run. Null if none may be. */
@@ -76,7 +76,7 @@ export class Tracer {
     return this;
   }
 
-  /** Refuses a span with too many statements, unless the caller plans nothing that could be refused. */
+  /** Returns the steps of `root`. Refuses a span with too many statements, unless `isBounded` is false. */
   trace(root: Frame, { isBounded = true } = {}): readonly Step[] {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
@@ -90,7 +90,7 @@ export class Tracer {
     return this.steps;
   }
 
-  /** What the scan reports is traced in any branch, or the next scan would miss it in the scope. */
+  /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
   private skips(node: ts.Node, frame: Frame): boolean {
     if (
       this.skipped === null ||
@@ -161,7 +161,7 @@ export class Tracer {
     this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
   }
 
-  /** A promise that was made elsewhere can be anything, unless a call in this frame made it. */
+  /** Records an `await`. A promise that was not created in this frame counts as an unknown external call. */
   private visitAwait(node: ts.AwaitExpression, frame: Frame): void {
     const operand = unwrap(node.expression);
     const declaration = ts.isIdentifier(operand) ? findVariable(operand, operand.text) : null;
@@ -249,7 +249,7 @@ export class Tracer {
     if (!isBatch) this.steps.push(...this.steps.splice(before).filter(isEffect));
   }
 
-  /** To reject with the query's own error is no deliberate throw. */
+  /** Traces a query callback that settles a promise. Rejecting with the query's own error does not count as a `throw` step. */
   private visitSettling(callback: FunctionNode, query: ts.Expression, frame: Frame): void {
     const before = this.steps.length;
     this.enter(callback, query, frame, 'then');
@@ -257,7 +257,7 @@ export class Tracer {
     this.steps.push(...this.steps.splice(before).filter(({ node }) => node.getText() !== passed));
   }
 
-  /** Without a join, the queries of a function that is passed by name could not be told from those of a transaction. */
+  /** Returns the functions that an argument refers to. Without a joined pool, only inline ones: a named function's queries could be outside the transaction. */
   private callbacksOf(argument: ts.Expression, frame: Frame): readonly FunctionNode[] {
     if (parameterOf(argument) !== null) this.contextual += 1;
     return this.code.isJoined ? functionsOf(this.code, argument, frame) : [unwrap(argument)].filter(isCallback);
@@ -375,7 +375,7 @@ export class Tracer {
     for (const fn of listeners) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
   }
 
-  /** The effects of a call include those of its callback. */
+  /** True if the callback itself opens a transaction. The outer call's effects cannot tell, as they include the callback's. */
   private opensTransaction(callback: FunctionNode): boolean {
     const range = rangeOf(callback);
     return this.code.context.analysis
@@ -460,7 +460,7 @@ export class Tracer {
     });
   }
 
-  /** The analysis follows calls that this walk does not, such as through `apply`. What it saw there must not be missed. */
+  /** Refuses a call in which the analysis found an effect that the tracer missed, for example through `apply`. */
   private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;

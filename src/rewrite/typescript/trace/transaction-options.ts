@@ -28,7 +28,7 @@ export function hasTransactionOptions(
   });
 }
 
-/** In an overload such as `transaction(outer, work)`, the parameter that holds the work in the other one is no option. */
+/** True if the argument is the transaction's callback, or the parameter that holds it in another overload, as in `transaction(outer, work)`. */
 function isWork(code: Code, argument: ts.Expression, frame: Frame): boolean {
   if (functionsOf(code, argument, frame).length > 0) return true;
   const { site } = frame;

@@ -50,7 +50,7 @@ function splitDefinitions(source: string): readonly Definition[] {
   });
 }
 
-/** The text of a query may not name its table, as in `this.repository.insert(…)`. Then the analysis may know it. */
+/** Returns the table's key kind. If the query names no table, as in `this.repository.insert(…)`, uses the analysis's write target. */
 export function keyKindOf(code: Code, { step, table }: RowChange): KeyKind {
   const kind = keyKindOfTable(code, table);
   const target =

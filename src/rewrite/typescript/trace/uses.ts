@@ -9,11 +9,11 @@ export interface Use {
   readonly kind: 'awaited' | 'tracked' | 'returned' | 'discarded' | 'value';
   /** The outermost expression that still carries the promise. */
   readonly node: ts.Node;
-  /** Calls on the way that swallow a rejection, such as `.catch(log)`. */
+  /** Calls in the promise chain that swallow a rejection, such as `.catch(log)`. */
   readonly swallowers: readonly ts.CallExpression[];
   /** A callback or a variable receives what the promise resolves to. */
   readonly isRead: boolean;
-  /** Something on the way starts a lazy query: `.then(…)`, `Promise.all(…)`. */
+  /** True if a call such as `.then(…)` or `Promise.all(…)` would start a lazy query. */
   readonly isStarted: boolean;
 }
 
@@ -145,7 +145,7 @@ function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   return only !== undefined && references.length === 1 && enclosingFunction(only) === fn ? only : null;
 }
 
-/** Whether a rejection handler always fails again. */
+/** True if a rejection handler always rethrows or rejects. */
 function passesErrorOn(handler: ts.Expression): boolean {
   const fn = unwrap(handler);
   if (ts.isIdentifier(fn)) return fn.text === 'reject';
