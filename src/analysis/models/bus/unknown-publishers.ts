@@ -6,7 +6,7 @@ import { chainOf } from '../../interpreter/class-hierarchy.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { constantText } from '../../symbols/tokens.js';
 
-/** Where the publish of a call goes that was made on a class which extends a publisher of a package without an adapter: `class OrderPlaced extends Publisher { subject = Subjects.OrderPlaced }`. */
+/** Sets the destination of the last publish from a field of the class, if it extends a publisher that has no adapter: `class OrderPlaced extends Publisher { subject = Subjects.OrderPlaced }`. */
 export function nameEvent(state: InterpreterState, frame: Frame, { heir }: ExternalValue, { start, end }: Range): void {
   const last = frame.nodes.at(-1);
   if (

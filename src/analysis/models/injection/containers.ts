@@ -13,28 +13,28 @@ import type { Injected, Provider } from './state.js';
 type CallExpression = Extract<Expression, { kind: 'call' }>;
 type ObjectBinding = Extract<BindingMatcher, { by: 'object' }>;
 
-/** What a project tells its dependency injection containers, found without running anything. */
+/** The project's dependency injection bindings, collected from syntax alone. */
 export interface Bindings {
   readonly providers: Map<string, Provider[]>;
-  /** What the functions that are given to a container are given by it, by their key. */
+  /** The argument types that a container passes to each callback, by function key. */
   readonly given: Map<string, readonly (ExternalName | null)[]>;
-  /** Functions and constructors that a container calls with what the names of their parameters say, by their key. */
+  /** Functions and constructors whose parameters a container injects by name, by function key. */
   readonly injected: Map<string, Injected>;
-  /** What importing a package puts on values of a framework's type, `type.name`, and what that is. */
+  /** Properties that importing a package adds to a framework's type: maps `type.name` to the property's type. */
   readonly hung: Map<string, ExternalName>;
 }
 
-/** What is being looked through. */
+/** State of the search for bindings. */
 interface Search extends Bindings {
   readonly program: Program;
   readonly catalog: Catalog;
-  /** Those that it uses. */
+  /** The containers that the project imports. */
   readonly containers: readonly ContainerMatcher[];
-  /** Those that may give each parameter what it is called. */
+  /** Containers that may inject each parameter by its name. */
   readonly classic: Set<ContainerMatcher>;
-  /** What calls say behind these. */
+  /** For each call in a chain, the qualifiers that later calls add. */
   readonly behind: Map<Expression, readonly string[]>;
-  /** Functions that tell a container what they are given, by their key. */
+  /** Functions that register their arguments with a container, by function key. */
   readonly helpers: Map<string, Helper[]>;
 }
 
@@ -45,12 +45,12 @@ interface Helper {
   readonly names: readonly string[];
 }
 
-/** Key of what a token stands for under a name: `bind(TOKEN).to(Cold).whenTargetNamed('cold')`. */
+/** Returns the key of a named binding: `bind(TOKEN).to(Cold).whenTargetNamed('cold')`. */
 export function namedKey(token: string, names: readonly string[]): string {
   return [token, ...names].join('\0');
 }
 
-/** What calls and decorators tell the containers of packages. Nothing, where the project imports none of these. */
+/** Collects the bindings made by calls and decorators. There are none if the project imports no container. */
 export function collectBindings(program: Program, catalog: Catalog): Bindings {
   const imported = new Set([...program.importedModules()].flatMap((name) => [name, packageName(name)]));
   const containers = catalog.containers.filter((container) => packagesOf(container).some((name) => imported.has(name)));
@@ -73,22 +73,23 @@ export function collectBindings(program: Program, catalog: Catalog): Bindings {
   };
   if (containers.length === 0) return search;
   for (const facts of program.files.values()) {
-    visitHomes(facts, (e, home) => note(search, facts.file, home, e));
+    visitWithEnclosingFunction(facts, (e, home) => note(search, facts.file, home, e));
     for (const cls of facts.classes) noteClass(search, facts, cls);
   }
   if (search.helpers.size > 0)
-    for (const facts of program.files.values()) visitHomes(facts, (e, home) => noteHelped(search, facts.file, home, e));
+    for (const facts of program.files.values())
+      visitWithEnclosingFunction(facts, (e, home) => recordHelperCall(search, facts.file, home, e));
   for (const [key, { matcher }] of search.injected)
     search.injected.set(key, { matcher, isClassic: search.classic.has(matcher) });
   return search;
 }
 
-function visitHomes(facts: FileFacts, visit: (e: Expression, home: FunctionFact | null) => void): void {
+function visitWithEnclosingFunction(facts: FileFacts, visit: (e: Expression, home: FunctionFact | null) => void): void {
   visitSteps(facts.top, (e) => visit(e, null));
   for (const fact of facts.functions) visitSteps(fact.body, (e) => visit(e, fact));
 }
 
-/** The packages of a container that is told something by calls or decorators. */
+/** Returns the packages of a container that is configured by calls or decorators. */
 function packagesOf({ on, binds, decorators = [], hung = [], byName, told = [] }: ContainerMatcher): readonly string[] {
   if (binds.length === 0 && told.length === 0) return [];
   const names = [
@@ -130,20 +131,20 @@ function propertyOf(e: Expression | undefined, name: string): Expression | undef
 }
 
 function note(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
-  if (e.kind === 'new') noteGiven(search, file, e);
+  if (e.kind === 'new') recordCallbackTypes(search, file, e);
   const word = e.kind === 'member' ? e.name : e.kind === 'string' ? e.value : null;
   for (const matcher of search.containers)
     if (word !== null && matcher.byName?.classic.includes(word) === true) search.classic.add(matcher);
   if (e.kind !== 'call') return;
   noteInjected(search, file, e);
-  noteTold(search, file, home, e);
+  recordExportedBinder(search, file, home, e);
   const method = e.callee.kind === 'member' ? e.callee.name : '';
   if (
     search.containers.some(({ binds }) =>
       binds.some((binding) => binding.by === 'next' && binding.named.includes(method)),
     )
   )
-    noteBehind(search, file, e);
+    recordQualifiers(search, file, e);
   for (const matcher of search.containers) {
     for (const binding of matcher.binds) {
       if (binding.by === 'next') noteChain(search, { file, home, matcher, binding }, e);
@@ -158,8 +159,8 @@ function note(search: Search, file: string, home: FunctionFact | null, e: Expres
   }
 }
 
-/** `Module('loyalty', { service: Loyalty })`: a function of the package tells the container. */
-function noteTold(search: Search, file: string, home: FunctionFact | null, e: CallExpression): void {
+/** Records a binding made by a function that the package exports: `Module('loyalty', { service: Loyalty })`. */
+function recordExportedBinder(search: Search, file: string, home: FunctionFact | null, e: CallExpression): void {
   for (const matcher of search.containers) {
     const name = matcher.told === undefined ? null : nameOfCallee(search.program, file, e);
     for (const { by, binding } of matcher.told ?? [])
@@ -167,8 +168,12 @@ function noteTold(search: Search, file: string, home: FunctionFact | null, e: Ca
   }
 }
 
-/** `new ContainerModule((bind) => …)`: what the function is given. */
-function noteGiven({ program, catalog, given }: Search, file: string, e: Extract<Expression, { kind: 'new' }>): void {
+/** Records the argument types of the callback in `new ContainerModule((bind) => …)`. */
+function recordCallbackTypes(
+  { program, catalog, given }: Search,
+  file: string,
+  e: Extract<Expression, { kind: 'new' }>,
+): void {
   const name = dotted(e.callee);
   const symbol = name === null ? null : program.lookup(file, name);
   const gives =
@@ -182,7 +187,7 @@ function noteGiven({ program, catalog, given }: Search, file: string, e: Extract
 
 type At = Omit<Provider, 'use' | 'of'>;
 
-/** `bind(TOKEN).to(Orders).whenTargetNamed('cold')`, from its last call on: the names are behind the binding. */
+/** Records a chained binding, with the qualifiers that follow it: `bind(TOKEN).to(Orders).whenTargetNamed('cold')`. */
 function noteChain(
   search: Search,
   {
@@ -227,14 +232,14 @@ function noteChain(
   );
 }
 
-/** Notes for the calls in front of `whenTargetNamed('cold')` what parameters must ask for. It is met before they are. */
-function noteBehind({ program, behind }: Search, file: string, e: CallExpression): void {
+/** Attaches the qualifier in `whenTargetNamed('cold')` to the earlier calls of the chain, which are visited after it. */
+function recordQualifiers({ program, behind }: Search, file: string, e: CallExpression): void {
   const names = [...qualifiersIn(program, file, e.args), ...(behind.get(e) ?? [])];
   for (let at = e.callee; at.kind === 'member' && at.object.kind === 'call'; at = at.object.callee)
     behind.set(at.object, names);
 }
 
-/** The words that a name or a tag is made of. */
+/** Returns the arguments of a name or tag qualifier as strings. */
 export function qualifiersIn(program: Program, file: string, args: readonly Expression[]): readonly string[] {
   return args.map((arg) => constantText(program, file, arg) ?? tokenKey(program, file, arg) ?? dotted(arg) ?? '');
 }
@@ -330,14 +335,14 @@ function noteWrapped(
   }
 }
 
-/** The name of the function of a package that a call is of; null: of something else. */
+/** Returns the `module:name` of the callee, or null if it is not from a package. */
 function nameOfCallee(program: Program, file: string, { callee }: { readonly callee: Expression }): string | null {
   const name = dotted(callee);
   const symbol = name === null ? null : program.lookup(file, name);
   return symbol?.kind === 'external' ? symbolKey(symbol) : null;
 }
 
-/** `asClass(Orders)`, `makeInvoker(makeApi)`: what a container calls by the names of its parameters. */
+/** Records the functions whose parameters are injected by name: `asClass(Orders)`, `makeInvoker(makeApi)`. */
 function noteInjected(search: Search, file: string, e: CallExpression): void {
   const name = nameOfCallee(search.program, file, e);
   const matcher =
@@ -394,8 +399,8 @@ function parameterIndex(home: FunctionFact | null, e: Expression): number {
     : -1;
 }
 
-/** A call of a helper: what it is given is bound as the helper does it. */
-function noteHelped(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
+/** Records the bindings that a call of a helper makes, with the arguments of this call site. */
+function recordHelperCall(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
   const name = e.kind === 'call' ? dotted(e.callee) : null;
   const symbol = name === null ? null : search.program.lookup(file, name);
   if (e.kind !== 'call' || symbol?.kind !== 'function') return;

@@ -18,7 +18,7 @@ import { variableValue } from '../../symbols/tokens.js';
 import { ofCradle } from './injection.js';
 import { injectionState } from './state.js';
 
-/** Where the project makes what a framework hands to its handlers. */
+/** A place where the project creates the context that a framework passes to handlers. */
 interface Made {
   readonly file: string;
   readonly home: FunctionFact | null;
@@ -27,7 +27,7 @@ interface Made {
   readonly member: string | null;
 }
 
-/** Contexts by their type, and what the functions of objects that handle requests are given, by their key; null: data. */
+/** Context definitions by type, and the argument types of resolvers by function key (null for plain data). */
 export interface Contexts {
   readonly made: ReadonlyMap<string, readonly Made[]>;
   readonly given: ReadonlyMap<string, readonly (ExternalName | null)[]>;
@@ -38,7 +38,7 @@ type CallLike = Extract<Expression, { kind: 'call' | 'new' }>;
 /** How many functions a context may be wrapped in: `createContext: () => makeContext(kafka)`. */
 const DEEPEST = 3;
 
-/** Finds where contexts are made, and the objects of resolvers. Nothing, where the project imports none of the packages. */
+/** Finds context definitions and resolver objects. There are none if the project imports none of the packages. */
 export function findContexts(program: Program, catalog: Catalog): Contexts {
   const made = new Map<string, Made[]>();
   const given = new Map<string, readonly (ExternalName | null)[]>();
@@ -48,7 +48,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
     (facts: FileFacts, home: FunctionFact | null) =>
     (e: Expression): void => {
       for (const matcher of matchers) {
-        const found = e.kind === 'call' || e.kind === 'new' ? madeBy(program, facts.file, matcher, e) : [];
+        const found = e.kind === 'call' || e.kind === 'new' ? findDefinitions(program, facts.file, matcher, e) : [];
         if (found.length > 0)
           made.set(matcher.type, [
             ...(made.get(matcher.type) ?? []),
@@ -65,7 +65,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
     const values = facts.classes.flatMap(({ fields }) => fields.flatMap(({ value }) => value ?? []));
     for (const value of values) visitExpression(value, note(facts, null));
   }
-  // Of a context that nobody is seen to make, the declared type says more.
+  // If no definition of a context was found, its declared type is more precise.
   for (const [fn, gives] of given)
     given.set(
       fn,
@@ -74,7 +74,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
   return { made, given };
 }
 
-function madeBy(
+function findDefinitions(
   program: Program,
   file: string,
   { made, passedBy }: ContextMatcher,
@@ -146,13 +146,13 @@ export function functionsIn(program: Program, file: string, e: Expression, depth
 
 const known = new WeakMap<InterpreterState, Map<Made, Value>>();
 
-/** What a value has under a name that a container, or a framework, gives: all that is in the container, or what the project hands to handlers. Null: it is something else. */
+/** Returns a property of a container's cradle or of a request context, or null if the type is neither. */
 export function givenMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
   if (state.catalog.isCradle(type)) return ofCradle(state, file, name);
   return injectionState(state).contexts.has(type) ? contextMember(state, type, name) : null;
 }
 
-/** What a context has under a name, whoever made it. One that is handed on, `next({ ctx })`, has what is put beside it, `{ ...ctx, user }`. */
+/** Returns a property, merged over all definitions of the context. A forwarded context, `next({ ctx })`, has only its added properties: `{ ...ctx, user }`. */
 function contextMember(state: InterpreterState, type: string, name: string): Value {
   return union(
     UNKNOWN,
@@ -175,19 +175,23 @@ function valueOf(state: InterpreterState, made: Made): Value {
   if (before !== undefined) return before;
   values.set(made, UNKNOWN); // a cycle ends here
   const { file, home, of } = made;
-  const value = called(state, 'kind' in of ? valueAt(state, file, home, of) : typeValue(state, file, of.type), 0);
+  const value = unwrapFactory(
+    state,
+    'kind' in of ? valueAt(state, file, home, of) : typeValue(state, file, of.type),
+    0,
+  );
   values.set(made, value);
   return value;
 }
 
-/** What a function gives in the end that makes a context for a request. */
-function called(state: InterpreterState, value: Value, depth: number): Value {
+/** Calls a context factory, and any function that it returns, to get the context. */
+function unwrapFactory(state: InterpreterState, value: Value, depth: number): Value {
   if (depth > DEEPEST) return UNKNOWN;
   return union(
     ...alternatives(value).map((each): Value => {
       if (each.kind !== 'function') return each;
       const fact = state.program.functionFact(each.file, each.id);
-      return called(
+      return unwrapFactory(
         state,
         summarizeFunction(state, { value: each, args: [], home: homeOf(state, each.file, fact), isEntry: true }).value,
         depth + 1,
@@ -196,7 +200,7 @@ function called(state: InterpreterState, value: Value, depth: number): Value {
   );
 }
 
-/** What is given to a function as the framework gives it. */
+/** Converts a framework's argument types to abstract values. */
 export function givenValues(gives: readonly (ExternalName | null)[]): readonly Value[] {
   return gives.map((name) => (name === null ? UNKNOWN : externalOf(name)));
 }

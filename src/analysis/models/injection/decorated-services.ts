@@ -9,7 +9,7 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import { symbolKey } from '../../symbols/program.js';
 import { noteAction } from './service-objects.js';
 
-/** Notes what classes do for whoever asks them by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
+/** Records the actions of decorated services, which are called by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
 export function noteDecoratedServices(state: InterpreterState): void {
   const all = [...state.program.files.values()].flatMap(({ file, classes }) =>
     classes.filter(({ decorators }) => decorators.length > 0).map((cls) => ({ file, cls })),

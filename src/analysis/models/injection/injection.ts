@@ -21,7 +21,7 @@ import { constantText, tokenKey, unwrapped } from '../../symbols/tokens.js';
 import { namedKey, qualifiersIn } from './containers.js';
 import { injectionState, type Provider } from './state.js';
 
-/** What is asked of a container: the token, and which of several things it stands for. */
+/** A request to a container: the token, and qualifiers that select among its bindings. */
 interface Asked {
   readonly token: Expression | null;
   readonly names: readonly string[];
@@ -30,7 +30,7 @@ interface Asked {
 
 type Evaluate = (file: string, expression: Expression) => Value;
 
-/** What the container puts into a parameter or field. */
+/** Returns the value injected into a parameter or field. */
 export function injectedValue(
   state: InterpreterState,
   file: string,
@@ -40,10 +40,10 @@ export function injectedValue(
 ): Value {
   const asked: { token: Expression | null; names: string[]; isAll: boolean } = { token: null, names: [], isAll: false };
   let otherwise: ExternalName | undefined;
-  // `@InjectRepository(Order)` names a class, too, and asks for something else.
+  // `@InjectRepository(Order)` also names a class, but does not inject an instance of it.
   let isForClass = false;
   for (const decorator of decorators) {
-    const symbol = decoratorBehind(state.program, file, decorator.name);
+    const symbol = resolveDecorator(state.program, file, decorator.name);
     if (symbol?.kind !== 'external') continue;
     const name = symbolKey(symbol);
     const given = state.catalog.injected(name);
@@ -68,8 +68,8 @@ export function injectedValue(
   );
 }
 
-/** What a decorator is, or that of a package to which one of the project's own hands what it is given: `function FromPort(token) { return Inject(token); }`. */
-function decoratorBehind(program: Program, file: string, name: string): Symbol | null {
+/** Resolves a decorator, looking through a wrapper that forwards its arguments: `function FromPort(token) { return Inject(token); }`. */
+function resolveDecorator(program: Program, file: string, name: string): Symbol | null {
   const symbol = program.lookup(file, name);
   if (symbol?.kind !== 'function') return symbol;
   const {
@@ -114,14 +114,14 @@ function askedValue(
   return result.kind === 'unknown' ? bound : result;
 }
 
-/** What a container gives that is asked for a token in code: `container.get(TYPES.Orders)`. Null: the call is about something else. */
+/** Returns the result of a lookup such as `container.get(TYPES.Orders)`, or null for any other call. */
 export function callContainer(state: InterpreterState, file: string, type: string, call: Call): Value | null {
   const container = state.catalog.container(type);
   const gives = container?.gives[call.method as string];
   const [token, name] = call.fact.args;
   const [given = UNKNOWN] = call.args;
   if (container === undefined || gives === undefined || token === undefined) return null;
-  if (gives === 'made') return builtOf(state, { container: { matcher: container, receiver: null } }, given);
+  if (gives === 'made') return instantiate(state, { container: { matcher: container, receiver: null } }, given);
   const [of] = call.fact.typeArgs;
   const inFile: Evaluate = (at, expression) => evaluate(state, moduleFrame(state, at), expression);
   const asked = {
@@ -136,13 +136,13 @@ export function callContainer(state: InterpreterState, file: string, type: strin
   return held === undefined ? found : externalOf(held);
 }
 
-/** What the framework itself has put into its container under a token. */
+/** Returns the type of the framework's built-in binding for a token. */
 function heldBy(holds: NonNullable<ContainerMatcher['holds']>, token: Value): ExternalName | undefined {
   const name = token.kind === 'string' ? token.value : token.kind === 'symbol' ? token.name : '';
   return Object.hasOwn(holds, name) ? holds[name] : undefined;
 }
 
-/** What a container calls a function with, by the names of its parameters or by the tokens that its provider names; null: none calls it so. */
+/** Returns the arguments that a container injects, by parameter name or by the provider's tokens. Null if it injects none. */
 export function givenByName(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] | null {
   const injected = injectionState(state).injected.get(functionKey(file, fact.id));
   if (injected === undefined) return givenByTokens(state, file, fact);
@@ -157,7 +157,7 @@ export function givenByName(state: InterpreterState, file: string, fact: Functio
   });
 }
 
-/** What `inject` names for the parameters of a factory whose types don't tell; null: it is no factory. */
+/** Resolves a factory's `inject` tokens for the parameters whose types name no service. Null if it is not a factory. */
 function givenByTokens(
   state: InterpreterState,
   file: string,
@@ -182,7 +182,7 @@ function givenByTokens(
   );
 }
 
-/** What is provided under a token, or else an instance of the class that it is. */
+/** Returns the value bound to a token, or else an instance if the token is a class. */
 function valueOfToken(state: InterpreterState, file: string, token: Expression | undefined): Value {
   if (token === undefined) return UNKNOWN;
   const provided = union(...providedUnder(state, file, tokenKey(state.program, file, token) ?? ''));
@@ -196,12 +196,12 @@ function valueOfToken(state: InterpreterState, file: string, token: Expression |
   return symbol?.kind === 'class' ? instancesOf(state, symbol) : provided;
 }
 
-/** Whether a declared type is that of one service, and no list of them: what a container of the project's own has under a name may not be known. */
+/** Whether a declared type is a single service rather than a cradle of services. The bindings of a custom container may be unknown. */
 function isService(state: InterpreterState, file: string, type: TypeFact | null): boolean {
   return alternatives(typeValue(state, file, type)).some(({ kind }) => kind === 'instance' || kind === 'external');
 }
 
-/** What the declared type of a cradle has that nobody was seen to register: a project may have a builder around its container. */
+/** Returns the fields of a cradle's declared type that have no known binding. A project may register them through its own builder. */
 function unregistered(state: InterpreterState, file: string, type: TypeFact | null): ReadonlyMap<string, Value> | null {
   const declared = typeValue(state, file, type);
   const left =
@@ -211,7 +211,7 @@ function unregistered(state: InterpreterState, file: string, type: TypeFact | nu
   return left.length === 0 ? null : new Map(left);
 }
 
-/** What a container has under a name. */
+/** Returns the value registered under a name. */
 export function ofCradle(state: InterpreterState, file: string, name: string): Value {
   return boundValue(state, file, `"${name}`, (at, expression) => evaluate(state, moduleFrame(state, at), expression));
 }
@@ -221,7 +221,7 @@ function classToken(state: InterpreterState, file: string, type: TypeFact | null
   return symbol?.kind === 'class' || symbol?.kind === 'external' ? symbolKey(symbol) : null;
 }
 
-/** Whether a value is of a class of the project that extends the declared one of a package: `{ provide: EventBus, useClass: KafkaEventBus }`; or that with more methods, `repository.extend({ … })`. */
+/** Whether a value extends the declared library type, by subclassing, `{ provide: EventBus, useClass: KafkaEventBus }`, or by added methods, `repository.extend({ … })`. */
 function extendsDeclared(state: InterpreterState, value: Value, declared: Value): boolean {
   const base =
     value.kind === 'instance'
@@ -237,7 +237,7 @@ function extendsDeclared(state: InterpreterState, value: Value, declared: Value)
   );
 }
 
-/** How far a token that stands for another is followed. */
+/** Maximum length of a chain of token aliases. */
 const DEEPEST = 4;
 
 function listOf(values: readonly Bound[], declared: Value): Value {
@@ -249,18 +249,18 @@ interface Bound {
   readonly value: Value;
 }
 
-/** What a token stands for: where a container is told several things, which of them it has is known when it runs. */
+/** Returns the value bound to a token. With several container bindings it is a guess, since the choice is made at run time. */
 function boundValue(state: InterpreterState, file: string, key: string, inFile: Evaluate, depth = 0): Value {
   const bound = boundValues(state, file, key, inFile, depth);
   const values = bound.map(({ value }) => value);
   if (bound.length < 2 || bound.every(({ provider }) => provider.container === null)) return union(...values);
-  return values.some(({ kind }) => kind === 'unknown') ? UNKNOWN : guessed(union(...values));
+  return values.some(({ kind }) => kind === 'unknown') ? UNKNOWN : markAsGuess(union(...values));
 }
 
-/** How a tag says itself what its service is: `extends Effect.Service<Orders>()('Orders', { effect: makeOrders })`. */
+/** Options by which a tag defines its own service: `extends Effect.Service<Orders>()('Orders', { effect: makeOrders })`. */
 const MADE_BY = new Set(['effect', 'scoped', 'succeed', 'sync']);
 
-/** The service that a class is the tag of, `yield* Orders`: what a layer provides, or else what its type says, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null: it is none. */
+/** Returns the service for a tag, `yield* Orders`, from a layer or from its type, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null if the class is not a tag. */
 export function taggedService(state: InterpreterState, file: string, ref: ClassRef): Value | null {
   const provided = union(...providedUnder(state, file, symbolKey({ kind: 'class', ...ref })));
   const { base } = state.program.classFact(ref);
@@ -273,11 +273,11 @@ export function taggedService(state: InterpreterState, file: string, ref: ClassR
     return made.kind === 'function' ? factoryValue(state, undefined, made) : made;
   }
   const shape = base.typeArgs[1] ?? (base.callee.kind === 'call' ? base.callee.typeArgs[1] : undefined) ?? null;
-  // Some place may provide another one than the service itself does: a stand-in for a preview, say.
+  // The provider that was found may not be the real implementation, but a stub for a preview, say.
   return shape === null && provided.kind === 'unknown' ? null : union(provided, typeValue(state, ref.file, shape));
 }
 
-/** What the project provides under a token of a package, for the code in a file. */
+/** Returns the values bound to a token, as seen from a file. */
 export function providedUnder(state: InterpreterState, file: string, token: string): readonly Value[] {
   return !injectionState(state).providers.has(token)
     ? []
@@ -286,7 +286,7 @@ export function providedUnder(state: InterpreterState, file: string, token: stri
       );
 }
 
-/** What the providers of a token yield. Of several, those nearest to the injecting file count: services of a monorepo share token names. */
+/** Evaluates the providers of a token. Only those nearest to the injecting file count, since services of a monorepo share token names. */
 function boundValues(
   state: InterpreterState,
   file: string,
@@ -294,14 +294,16 @@ function boundValues(
   inFile: Evaluate,
   depth: number,
 ): readonly Bound[] {
-  const all = (injectionState(state).providers.get(key) ?? []).filter((provider) => isTold(state, provider));
+  const all = (injectionState(state).providers.get(key) ?? []).filter((provider) =>
+    isBoundOnContainer(state, provider),
+  );
   const nearest = Math.max(...all.map((provider) => commonFolders(provider.file, file)));
   return all
     .filter((provider) => commonFolders(provider.file, file) === nearest)
     .map((provider) => ({ provider, value: providedValue(state, provider, inFile, depth) }));
 }
 
-function guessed(value: Value): Value {
+function markAsGuess(value: Value): Value {
   return value.kind === 'union'
     ? union(...value.of.map((each): Value => (each.kind === 'instance' ? { ...each, isGuess: true } : each)))
     : value;
@@ -309,8 +311,8 @@ function guessed(value: Value): Value {
 
 const told = new WeakMap<Provider, boolean>();
 
-/** Whether what a binding is told to is a container. */
-function isTold(state: InterpreterState, provider: Provider): boolean {
+/** Whether the receiver of a binding call really is a container. */
+function isBoundOnContainer(state: InterpreterState, provider: Provider): boolean {
   const { container } = provider;
   if (container === null || container.receiver === null) return true;
   const { of, file, home } = container.receiver;
@@ -331,7 +333,7 @@ function providedValue(state: InterpreterState, provider: Provider, inFile: Eval
   if ('symbol' in of)
     return of.symbol.kind === 'class'
       ? instancesOf(state, of.symbol)
-      : builtOf(state, provider, valueOfSymbol(state, of.symbol));
+      : instantiate(state, provider, valueOfSymbol(state, of.symbol));
   const given = (): Value => (home === null ? inFile(file, of) : valueAt(state, file, home, of));
   if (use === 'value') return given();
   if (use === 'factory') return factoryValue(state, provider.container?.matcher, given());
@@ -343,11 +345,11 @@ function providedValue(state: InterpreterState, provider: Provider, inFile: Eval
   const name = dotted(of);
   const symbol = name === null ? null : state.program.lookup(file, name);
   if (symbol !== null && symbol.kind !== 'variable') return instancesOf(state, symbol);
-  return builtOf(state, provider, given());
+  return instantiate(state, provider, given());
 }
 
-/** What a container makes of a class or a function. */
-function builtOf(state: InterpreterState, { container }: Pick<Provider, 'container'>, value: Value): Value {
+/** Returns an instance of a class, or the result of a factory. */
+function instantiate(state: InterpreterState, { container }: Pick<Provider, 'container'>, value: Value): Value {
   return value.kind === 'class'
     ? instancesOf(state, { kind: 'class', ...value.ref })
     : factoryValue(state, container?.matcher, value);
@@ -357,7 +359,7 @@ function factoryValue(state: InterpreterState, matcher: ContainerMatcher | undef
   if (value.kind !== 'function') return UNKNOWN;
   const fact = state.program.functionFact(value.file, value.id);
   const declared = typeValue(state, value.file, fact.returns);
-  // Of an object that is declared as a port, the type tells less than the function that makes it.
+  // If the return type is an object type, such as a port, the factory's body is more precise.
   if (declared.kind !== 'unknown' && declared.kind !== 'object') return declared;
   const args = givenByName(state, value.file, fact) ?? (matcher?.factories ?? []).map((name) => externalOf(name));
   const made = summarizeFunction(state, { value, args, home: homeOf(state, value.file, fact), isEntry: true }).value;

@@ -10,7 +10,7 @@ import { functionsIn } from './contexts.js';
 
 type CallExpression = Extract<Expression, { kind: 'call' }>;
 
-/** Functions that a framework calls with the application, though no code of the project gives them to it: by their key, with what they are given. */
+/** Finds the plug-ins that a framework calls with the application, though the project never passes them to it. Returns their argument types by function key. */
 export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<string, readonly ExternalName[]> {
   const found = new Map<string, readonly ExternalName[]>();
   const imported = [...program.importedModules()];
@@ -39,7 +39,7 @@ interface Place {
   readonly e: CallExpression;
 }
 
-/** Functions that a call shows to be plug-ins: what a wrapper is given, who registers a plug-in of the framework, and what lies in a folder that is loaded. */
+/** Returns the plug-ins that a call reveals: a wrapper's argument, a function that registers a framework plug-in, or the exports of an autoloaded folder. */
 function plugInsAt(
   program: Program,
   { family, wrappers, loaders, call }: PlugInMatcher,
@@ -56,7 +56,7 @@ function plugInsAt(
   return loaders.includes(registered) && options !== undefined ? [...own, ...loadedFrom(program, file, options)] : own;
 }
 
-/** The function whose first parameter has this name. */
+/** Returns the key of the nearest enclosing function whose first parameter has this name. */
 function ownerOf(program: Program, file: string, home: FunctionFact, name: string): readonly string[] {
   for (
     let fact: FunctionFact | null = home;
@@ -82,7 +82,7 @@ function packageNamed(program: Program, file: string, e: Expression): string | n
   return symbol?.kind === 'external' ? symbol.module : null;
 }
 
-/** What the files of a folder export, `{ dir: path.join(__dirname, 'routes') }`. */
+/** Returns the functions that a folder's files export by default: `{ dir: path.join(__dirname, 'routes') }`. */
 function loadedFrom(program: Program, file: string, options: Expression): readonly string[] {
   const dir = options.kind === 'object' ? options.properties.find(({ name }) => name === 'dir')?.value : undefined;
   const folder = dir === undefined ? null : posix.join(posix.dirname(file), ...textsIn(dir));
@@ -95,7 +95,7 @@ function loadedFrom(program: Program, file: string, options: Expression): readon
     });
 }
 
-/** The texts in an expression, in the order in which they are written. */
+/** Returns the string literals of an expression in source order. */
 function textsIn(e: Expression): readonly string[] {
   const texts: { readonly start: number; readonly value: string }[] = [];
   visitExpression(e, (part) => {

@@ -15,7 +15,7 @@ const USES = [
   ['useValue', 'value'],
 ] as const;
 
-/** Every `{ provide, useClass | useExisting | useFactory | useValue }` of the project, by token, and what its containers are told. */
+/** Collects by token every `{ provide, useClass | useExisting | useFactory | useValue }` and every container binding. */
 export function collectProviders(program: Program, catalog: Catalog): Bindings & { readonly factories: Factories } {
   const bindings = collectBindings(program, catalog);
   const { providers } = bindings;
@@ -45,14 +45,14 @@ export function collectProviders(program: Program, catalog: Catalog): Bindings &
   return { ...bindings, factories };
 }
 
-/** The function that is written or named there; null: it is none. */
+/** Returns the key of an inline or named function, or null for any other expression. */
 function keyOfFunction(program: Program, file: string, e: Expression | undefined): string | null {
   if (e?.kind === 'function') return functionKey(file, e.id);
   const symbol = e === undefined ? null : program.lookup(file, dotted(e) ?? '');
   return symbol?.kind === 'function' ? functionKey(symbol.file, symbol.id) : null;
 }
 
-/** What a module of a package provides under names: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
+/** Records the named providers of a library module: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
 function noteRegistered(
   program: Program,
   catalog: Catalog,

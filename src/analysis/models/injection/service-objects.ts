@@ -20,7 +20,7 @@ type ObjectValue = Extract<Value, { kind: 'object' }>;
 /** How deep functions are looked for in a group: `hooks: { before: { create: [check] } }`. */
 const DEEPEST = 3;
 
-/** The object literals of which a framework makes services. */
+/** Finds the object literals that a framework turns into services. */
 export function findServiceObjects(program: Program, catalog: Catalog): ReadonlyMap<Expression, ServiceMatcher> {
   const found = new Map<Expression, ServiceMatcher>();
   const imported = program.importedModules();
@@ -56,7 +56,7 @@ function isServiceOf(
   );
 }
 
-/** What components and stores of user interfaces have, which look alike. */
+/** Properties of UI components and stores, which otherwise look like services. */
 const FOREIGN = new Set([
   'data',
   'computed',
@@ -72,7 +72,7 @@ const FOREIGN = new Set([
   'initialState',
 ]);
 
-/** Makes the functions of an object those of the service that a framework makes of it. */
+/** Binds the functions of an object literal to the service that the framework builds from it. */
 export function bindService(state: InterpreterState, frame: Frame, e: Expression, object: ObjectValue): void {
   const matcher = injectionState(state).services.get(e);
   if (matcher === undefined) return;
@@ -92,12 +92,12 @@ export function bindService(state: InterpreterState, frame: Frame, e: Expression
     else if (value.kind === 'object' && (name === matcher.methods || Object.hasOwn(matcher.groups, name)))
       bindGroup(service, name, value);
   }
-  take(service, object, own, 0);
+  collectMembers(service, object, own, 0);
   noteActions(service, frame.file, object, own);
   noteActionHooks(state, { matcher, target: service.target, object, own });
 }
 
-/** Notes what others may ask a service for by its name. */
+/** Records the actions that can be called by name. */
 function noteActions(
   { state, matcher, target }: Service,
   file: string,
@@ -121,13 +121,13 @@ function noteActions(
   for (const [name, does] of [...spelledOut, ...stored]) noteAction(state, `${target}.${name}`, { file, does });
 }
 
-/** Notes an action. Each file has one service of a name. */
+/** Records an action, replacing one of the same name from the same file. */
 export function noteAction(state: InterpreterState, key: string, action: ServiceAction): void {
   const { actions } = busState(state);
   actions.set(key, [...(actions.get(key) ?? []).filter(({ file }) => file !== action.file), action]);
 }
 
-/** The actions by which a library stores for a service, by its mixins or by what it has given for all actions. */
+/** Returns the names of the write actions that a library supplies, through mixins or as the whole set of actions. */
 function storesOf(matcher: ServiceMatcher, { fields }: ObjectValue, depth: number): readonly string[] {
   const mixins = fields.get(matcher.mixins);
   const given = [...(mixins?.kind === 'array' ? mixins.items : []), fields.get(matcher.callable) ?? UNKNOWN].flatMap(
@@ -161,7 +161,7 @@ function bindGroup(service: Service, name: string, group: ObjectValue): void {
   }
 }
 
-/** The functions in a value as functions of the service; in lists and objects, too. */
+/** Binds the functions in a value to the service, including those nested in arrays and objects. */
 function bindIn(service: Service, value: Value, gives: readonly ExternalName[], depth: number): Value {
   if (value.kind === 'function') return bound(service, value, { gives });
   if (depth >= DEEPEST) return value;
@@ -212,8 +212,8 @@ function subscribe({ state }: Service, value: FunctionValue, bus: string, destin
   setSubscriber(state, spanKey(span), { value, bus, destination, emitter: [], span, line: fact.line });
 }
 
-/** What a service has of an object: its methods, what it keeps, what calls its handlers; first those of its mixins. */
-function take(
+/** Copies an object's methods, retained properties and actions into `own`, after those of its mixins. */
+function collectMembers(
   { matcher, target }: Pick<Service, 'matcher' | 'target'>,
   object: ObjectValue,
   own: Map<string, Value>,
@@ -221,7 +221,7 @@ function take(
 ): void {
   const mixins = object.fields.get(matcher.mixins);
   for (const mixin of depth < DEEPEST && mixins?.kind === 'array' ? mixins.items.flatMap(alternatives) : [])
-    if (mixin.kind === 'object') take({ matcher, target }, mixin, own, depth + 1);
+    if (mixin.kind === 'object') collectMembers({ matcher, target }, mixin, own, depth + 1);
   const methods = object.fields.get(matcher.methods);
   for (const [name, value] of methods?.kind === 'object' ? methods.fields : []) own.set(name, value);
   for (const name of matcher.kept) {

@@ -49,10 +49,10 @@ function isOfPackage(value: Value): boolean {
   return value.kind === 'unknown' && (value.foreign ?? '') !== '';
 }
 
-/** Calls of `Reflect` that ask what decorators have put there. */
+/** `Reflect` methods that read decorator metadata. */
 const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
 
-/** A call of something that the code does not tell: callbacks still run. */
+/** Evaluates a call whose callee is unresolved. Its callbacks still run. */
 export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
   const method = call.method ?? '';
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
@@ -73,17 +73,18 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     return UNKNOWN;
   }
   if (method === 'exit' && isOf(call, 'process')) {
-    // Whoever calls this function is taken to go on: a timer may run it, long after.
+    // Treated as a return, so the caller continues: a timer may run this function much later.
     frame.nodes.push({ kind: 'exit', by: 'return' });
     return UNKNOWN;
   }
-  const ofLanguage = calledOfLanguage(state, frame, object, call);
+  const ofLanguage = callBuiltIn(state, frame, object, call);
   if (ofLanguage !== null) return ofLanguage;
-  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown') return assigned(state, frame, call);
+  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown')
+    return callObjectAssign(state, frame, call);
   const made = object.kind === 'unknown' ? madeOf(state, frame, call) : null;
   if (made !== null) return made;
   if (object.kind === 'unknown' || object.kind === 'object') noteDecoration(state, frame.file, call);
-  // `new Observable((subscriber) => { … subscriber.next(row); })`: whoever subscribes is told the rows of a table.
+  // `new Observable((subscriber) => { … subscriber.next(row); })` relays the rows of a table to its subscribers.
   if (object.kind === 'unknown' && method === 'next') noteRelayed(state, call.args);
   const noted = collect(frame, () => {
     if (object.kind === 'unknown' && object.foreign !== '') noteDoubt(state, frame, call, object.foreign ?? null);
@@ -91,7 +92,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   });
   const [write] = noted;
   if (write?.kind === 'write' && isToldByCallback(call)) {
-    // Whoever is called back goes on when it is done.
+    // The callback runs after the write completes.
     pushAwaited(frame, call.fact, {
       kind: 'chain',
       first: noted,
@@ -108,7 +109,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   if (isOf(call, 'Promise'))
     return method === 'try' ? runCallbacks(state, frame, call, call.args.slice(1)) : promiseValue(call);
   if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
-    // An event on its way to the wire is still that event.
+    // A serialized event keeps its identity.
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
   if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
@@ -130,9 +131,9 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   }
   const given =
     frame.ref.name === MODULE ? givenAtTop(state, call, object) : runCallbacks(state, frame, call, givenByTimer(call));
-  const asked = CONTAINER_METHOD.test(method) ? askedOf(state, frame.file, call) : UNKNOWN;
+  const asked = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
   if (asked.kind !== 'unknown') return asked;
-  // `socket.broadcast.to(room).emit(…)`: what a harmless package makes is harmless. `db.from('orders').where(…).update(…)`: a query is of its store.
+  // Results of a harmless package are harmless: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.
   return object.kind === 'unknown' &&
     (harmless[object.foreign ?? ''] === 'neither' ||
       QUERY_CONDITION_METHOD.test(method) ||
@@ -141,8 +142,8 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     : given;
 }
 
-/** What `Object.assign` gives. */
-function assigned(state: InterpreterState, frame: Frame, { args, fact }: Call): Value {
+/** Evaluates `Object.assign`. */
+function callObjectAssign(state: InterpreterState, frame: Frame, { args, fact }: Call): Value {
   const object = merged(args.map((arg) => spreadable(state, arg)));
   for (const field of fieldsAmong(args)) setHandleProperty(state, object, field);
   return object.kind === 'instance'
@@ -150,10 +151,10 @@ function assigned(state: InterpreterState, frame: Frame, { args, fact }: Call): 
     : object;
 }
 
-/** What a call gives that only reads or makes data; null: it is another one. */
-function calledOfLanguage(state: InterpreterState, frame: Frame, object: Value, call: Call): Value | null {
+/** Evaluates a built-in that reads or builds data. Returns null for any other call. */
+function callBuiltIn(state: InterpreterState, frame: Frame, object: Value, call: Call): Value | null {
   const method = call.method ?? '';
-  if (method === 'apply' && isOf(call, 'Reflect')) return applied(state, frame, call);
+  if (method === 'apply' && isOf(call, 'Reflect')) return callReflectApply(state, frame, call);
   const told = METADATA.test(method) && isOf(call, 'Reflect') ? underKey(state, frame, 'any', call) : null;
   if (told !== null) return told;
   if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function')
@@ -174,8 +175,8 @@ function calledOfLanguage(state: InterpreterState, frame: Frame, object: Value, 
   );
 }
 
-/** What an unknown container is asked for by its type: `container.get<EntityManager>('manager')`. Data is of no interest. */
-function askedOf(
+/** Returns the service that a type argument names: `container.get<EntityManager>('manager')`. Plain data types are ignored. */
+function serviceFromTypeArgument(
   state: InterpreterState,
   file: string,
   {
@@ -188,13 +189,13 @@ function askedOf(
   return asked.kind === 'external' || asked.kind === 'instance' || asked.kind === 'union' ? asked : UNKNOWN;
 }
 
-/** Whether a call is told what runs once, behind what the code does here. */
+/** Whether a call registers a listener for an end event, which runs once, after the current code. */
 function isAtEnd({ args: [event], fact }: Call): boolean {
   return event?.kind === 'string' && (ENDS.has(event.value) || closesResponse(fact.callee, event.value));
 }
 
 /** `Reflect.apply(fn, self, args)`. */
-function applied(state: InterpreterState, frame: Frame, call: Call): Value {
+function callReflectApply(state: InterpreterState, frame: Frame, call: Call): Value {
   const [fn = UNKNOWN, ...args] = call.args;
   const inner: Call = { ...call, args, fact: { ...call.fact, args: call.fact.args.slice(1) }, method: 'apply' };
   return union(
@@ -204,7 +205,7 @@ function applied(state: InterpreterState, frame: Frame, call: Call): Value {
   );
 }
 
-/** What an unknown function makes of what it is given, as far as the package of its arguments tells: a model of a connection. */
+/** Infers an unknown function's result from the package of its arguments, such as a model built from a connection. */
 function madeOf(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [source, kit] = call.args;
   const { callee } = call.fact;

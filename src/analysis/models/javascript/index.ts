@@ -87,7 +87,7 @@ function loadedModules(
   return parts.some((part) => part.some(mayVary)) ? withThoseAlike(state, frame.file, told) : told;
 }
 
-/** What a module does whose name is computed at run time is not known, so a call into it may write. */
+/** Returns an unknown module for a specifier computed at run time. A call into it may write. */
 function unknownModule(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
   const {
     callee,

@@ -12,7 +12,7 @@ import { memberValue } from '../../interpreter/members.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { summarizeFunction } from '../../interpreter/summaries.js';
 
-/** What a proxy stands for. Most hand on what they are asked for; one around a function may have code that is called in its place. */
+/** Returns the abstract value of a `Proxy`. Most forward to their target; an `apply` trap replaces a function. */
 export function proxyOf(state: InterpreterState, frame: Frame, [target = UNKNOWN, traps]: readonly Value[]): Value {
   const [apply, get] = [functionIn(traps, 'apply'), functionIn(traps, 'get')];
   const isCalled =
@@ -28,7 +28,7 @@ export function proxyOf(state: InterpreterState, frame: Frame, [target = UNKNOWN
   return behind.length === 0 ? target : union(...behind);
 }
 
-/** What a call gives that reads or defines a member by its name; null: it is another one. */
+/** Evaluates a `Reflect` or `Object` call that reads or defines a property by name. Returns null for any other call. */
 export function callReflection(state: InterpreterState, frame: Frame, { receiver, method, args }: Call): Value | null {
   if (receiver?.kind !== 'name' || (receiver.name !== 'Reflect' && receiver.name !== 'Object')) return null;
   const [object = UNKNOWN, key = UNKNOWN, given = UNKNOWN] = args;

@@ -6,8 +6,8 @@ import { givenByTimer, isTimer } from '../../interpreter/language-calls.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
 /**
- * Whether a timer gets a function that takes nothing from the one around it, `setTimeout(() => this.refresh(), 1000)`: a task of its own, which runs when that has gone on. One that has
- * data of it, `setTimeout(() => this.tell(order), 1000)`, is a part of it.
+ * Whether a timer's callback captures no local variable, `setTimeout(() => this.refresh(), 1000)`, and so is a separate, later task.
+ * A callback that captures one, `setTimeout(() => this.tell(order), 1000)`, is part of the enclosing function.
  */
 export function isOwnTask(state: InterpreterState, call: Call): boolean {
   const [given] = call.args;
@@ -16,23 +16,23 @@ export function isOwnTask(state: InterpreterState, call: Call): boolean {
     givenByTimer(call).length === 0 &&
     given !== undefined &&
     alternatives(given).every(
-      (value) => value.kind === 'function' && value.preset === undefined && !takesAny(state, value),
+      (value) => value.kind === 'function' && value.preset === undefined && !capturesLocals(state, value),
     )
   );
 }
 
-function takesAny({ program }: InterpreterState, { file, id, scope }: FunctionValue): boolean {
+function capturesLocals({ program }: InterpreterState, { file, id, scope }: FunctionValue): boolean {
   const takes = (fact: FunctionFact): boolean => {
     let found = false;
     visitSteps(fact.body, (e) => {
       if (e.kind === 'function') found ||= takes(program.functionFact(file, e.id));
-      else if (e.kind === 'name') found ||= isThere(scope, e.name);
+      else if (e.kind === 'name') found ||= isInScope(scope, e.name);
     });
     return found;
   };
   return takes(program.functionFact(file, id));
 }
 
-function isThere(scope: Scope | null, name: string): boolean {
-  return scope !== null && (scope.names.has(name) || isThere(scope.parent, name));
+function isInScope(scope: Scope | null, name: string): boolean {
+  return scope !== null && (scope.names.has(name) || isInScope(scope.parent, name));
 }

@@ -129,7 +129,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
       : memberResult(state, frame, receiver, call);
   }
   pushRisk(state, frame, call);
-  // A row is no package: what its methods do, only the library tells that gave it, or whoever has added them to its model.
+  // A row belongs to no package: its methods come from the library that returned it, or were added to its model.
   if (type === 'database:Row' || receiver.isRow === true || state.catalog.type(type)?.isOpen === true)
     noteDoubt(state, frame, call, null);
   else if (state.catalog.isForeign(receiver.module)) {
@@ -140,7 +140,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
   return memberResult(state, frame, receiver, call);
 }
 
-/** Puts the variable that a call is made on into the transaction that the call names. */
+/** Moves the receiver variable into the transaction that the call names. */
 function adopt(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
   if (
     call.receiver?.kind !== 'name' ||
@@ -209,7 +209,7 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
     const sql = shape?.sqlOf?.includes(method) === true ? allTexts(call, [0]) : [];
     const made = sql.length > 0 && result.kind === 'external' ? { ...result, sql } : result;
     if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, made]);
-    // `connection.exchange('orders', (exchange) => …)`, which also gives it back.
+    // `connection.exchange('orders', (exchange) => …)` passes its return value to the callback too.
     else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [made]);
     return made;
   }
@@ -239,7 +239,7 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
   return result.kind === 'unknown' ? unknownOf(state, receiver.module) : result;
 }
 
-/** Runs functions, those in lists and objects among them, in their order. */
+/** Runs functions in order, including those nested in arrays and objects. */
 function runAll(state: InterpreterState, frame: Frame, call: Call, given: readonly Value[], depth = 0): void {
   for (const value of given.flatMap(alternatives)) {
     if (value.kind === 'function') runInPlace(state, frame, value, call, []);
@@ -252,7 +252,7 @@ function externalPackage(module: string): Value {
   return { kind: 'symbol', module, name: '*' };
 }
 
-/** `_.find(orders, isOpen)` is `orders.find(isOpen)`. Null: the function does something else. */
+/** Evaluates `_.find(orders, isOpen)` as `orders.find(isOpen)`. Returns null for other helpers. */
 function callOverList(state: InterpreterState, frame: Frame, name: string, call: Call): Value | null {
   const [list, ...args] = call.args;
   const method = name.slice(name.lastIndexOf('.') + 1);
@@ -343,7 +343,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
       method: name.slice(dot + 1),
     });
   }
-  // A tag of any package, before SQL: `` sql`INSERT …` `` is that statement, for the client that it is given to.
+  // Any package's template tag on SQL, `` sql`INSERT …` ``, evaluates to that statement, for the client that receives it.
   if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0]))
     return call.args[0];
   const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
@@ -369,7 +369,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
           made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service],
         );
   if (frame.commands !== undefined) pushCommands(state, frame, frame.commands, value, call);
-  // What such a helper takes out of something of the project is of the project: `_.get(services, 'loans')`.
+  // A value that such a helper reads from a project value belongs to the project: `_.get(services, 'loans')`.
   if (
     yields === undefined &&
     state.catalog.isListHelper(module) &&
@@ -394,7 +394,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
     : asMadeBy(state, frame, { made, maker: whole, call });
 }
 
-/** What a function of a package has made, with what the call says of it: its table or queue, its SQL, its methods. */
+/** Adds the call's table or queue, SQL and methods to the result of a library function. */
 function asMadeBy(
   state: InterpreterState,
   frame: Frame,
@@ -420,7 +420,7 @@ function asMadeBy(
   );
 }
 
-/** Calls a function or method of a package that the configuration names as a wrapper; false: it names none. */
+/** Adds the effect of a library call that is configured as a wrapper. Returns whether it is one. */
 function callWrapper(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): boolean {
   const special = state.specialExternal(module, name);
   if (special?.kind === 'publish') pushWrapperPublish(state, frame, special.transport, name, call);
@@ -428,7 +428,7 @@ function callWrapper(state: InterpreterState, frame: Frame, module: string, name
   return special !== undefined;
 }
 
-/** Whether a client is sent one of these commands, or given the class of one. Which one it is may not be known: then it may be any. */
+/** Whether the first argument is one of these commands or its class. An unknown argument may be any, so it is recorded as a doubt. */
 function isCommandOf(
   state: InterpreterState,
   frame: Frame,

@@ -4,7 +4,7 @@ import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect, pushChoice } from '../../interpreter/steps.js';
 
-/** A call that is given what is to run when something goes on, and when it has failed: `catchError(undo)`, `tap(commit, undo)`, `tap({ next: commit, error: undo })`. */
+/** Evaluates a call that takes success and failure callbacks: `catchError(undo)`, `tap(commit, undo)`, `tap({ next: commit, error: undo })`. */
 export function callContinuation(state: InterpreterState, frame: Frame, kind: 'failed' | 'either', call: Call): Value {
   const { done, failed } = kind === 'failed' ? { done: [], failed: call.args } : split(call.args);
   const value = runCallbacks(state, frame, { ...call, args: done }, []);

@@ -36,10 +36,10 @@ import { pushWrapperPublish } from '../bus/publishes.js';
 import { pushWrapperWrite } from '../orm/writes.js';
 import { namesakesOf } from './namesakes.js';
 
-/** What chooses the sockets that something is sent to. */
+/** Methods that select the sockets to send to. */
 const ROOMS = new Set(['to', 'in', 'except']);
 
-/** Notes a call of which the code doesn't tell what it does, when its name is that of a write or a publish. `module`: the package it comes from, `exported`: what of it has the method. */
+/** Records an unresolved call whose name suggests a write or a publish. `module` is its package, and `exported` the export that has the method. */
 export function noteDoubt(
   state: InterpreterState,
   frame: Frame,
@@ -48,7 +48,7 @@ export function noteDoubt(
   exported = '',
 ): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
-  if (name === null && module === null && isLostFunction(call)) return pushDoubt(frame, call, 'write', '[…]');
+  if (name === null && module === null && isAwaitedDynamicCall(call)) return pushDoubt(frame, call, 'write', '[…]');
   if (name === null || (call.receiver?.kind === 'name' && GLOBAL_OBJECT.test(call.receiver.name))) return;
   if (module !== null) recordUnreadCall(state, { module, name });
   if (
@@ -58,7 +58,7 @@ export function noteDoubt(
       !state.disabledHeuristics.has(SOCKET_OBJECT.id))
   )
     return;
-  if (closesAll(call, name)) return;
+  if (closesConnections(call, name)) return;
   const about =
     module === null
       ? undefined
@@ -68,7 +68,7 @@ export function noteDoubt(
           : state.catalog.isOnlyBus(module)
             ? ('no-store' as const)
             : undefined));
-  if (about === 'neither' || (name === 'replace' && isOfText(call))) return;
+  if (about === 'neither' || (name === 'replace' && isStringReplace(call))) return;
   const sql = SQL_METHOD.test(name)
     ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows)
     : undefined;
@@ -85,7 +85,7 @@ export function noteDoubt(
     WRITE_METHOD.test(name) &&
     (REPOSITORY_OBJECT.test(lastName(call.receiver)) ||
       TRANSACTION_VARIABLE.test(lastName(call.receiver)) ||
-      isBelowStore(call.receiver))
+      isInRepositoryGroup(call.receiver))
   )
     return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
   if (module !== null && about === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
@@ -109,17 +109,17 @@ export function noteDoubt(
 }
 
 /** Whether the code waits for a function that was looked up or computed at run time: `await handlers[name](order)`. */
-function isLostFunction(call: Call): boolean {
+function isAwaitedDynamicCall(call: Call): boolean {
   const { callee, awaited } = call.fact;
   return (callee.kind === 'index' || callee.kind === 'call') && (awaited || isToldByCallback(call));
 }
 
-/** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
+/** Records a call of a method that was not found on a project object: `Object.assign(found, changes).save()`. */
 export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
   const { method, fact } = call;
   if (method === null || !(fact.waited || findCompletion(state, call) !== null) || isCacheOrLogger(state, call, method))
     return;
-  if (method === 'replace' && isOfText(call)) return;
+  if (method === 'replace' && isStringReplace(call)) return;
   if (WRITE_METHOD.test(method)) pushDoubt(frame, call, 'write', method);
   else if (PUBLISH_METHOD.test(method)) pushDoubt(frame, call, 'publish', method);
   else pushLeftOut(frame, call, namesakesOf(state, frame.home.span, method));
@@ -132,7 +132,7 @@ function isCacheOrLogger({ disabledHeuristics }: InterpreterState, { receiver }:
   );
 }
 
-/** Whether the name of a call, and how it is made, are those of a write. */
+/** Whether the name and form of a call suggest a write. */
 function mayWrite({ catalog }: InterpreterState, call: Call, name: string, module: string | null): boolean {
   if (!call.fact.waited)
     return (
@@ -149,14 +149,14 @@ function mayWrite({ catalog }: InterpreterState, call: Call, name: string, modul
   return WRITE_METHOD.test(name) || (module === null && call.method !== null && PROJECT_WRITE_METHOD.test(name));
 }
 
-/** `destroyAll()`, `knex.destroy()`: that closes connections. A row has data of its own, `order.destroy()`. */
-function closesAll({ receiver, args }: Call, name: string): boolean {
+/** Whether a call closes connections, `destroyAll()` or `knex.destroy()`, rather than deleting a row, `order.destroy()`. */
+function closesConnections({ receiver, args }: Call, name: string): boolean {
   return (
     args.length === 0 && CLOSING_METHOD.test(name) && (receiver === null || CONNECTION_OBJECT.test(lastName(receiver)))
   );
 }
 
-/** Adds what the names of a package say that the call does. */
+/** Adds a write or publish if the package, export and method names suggest one. Returns whether it did. */
 function pushGuess(
   state: InterpreterState,
   frame: Frame,
@@ -175,7 +175,7 @@ function pushGuess(
   return isPublish || isWrite;
 }
 
-/** What was prepared before it is run: `env.DB.prepare('INSERT …').bind(id).run()`. */
+/** Returns the SQL of a prepared statement: `env.DB.prepare('INSERT …').bind(id).run()`. */
 function preparedText(receiver: Expression | null): readonly string[] {
   if (receiver?.kind !== 'call' || receiver.callee.kind !== 'member') return [];
   const [text] = receiver.args;
@@ -183,8 +183,8 @@ function preparedText(receiver: Expression | null): readonly string[] {
   return text?.kind === 'string' ? [text.value] : text?.kind === 'template' ? [text.text] : [];
 }
 
-/** `text.replace(/a/g, 'b')`: of a store, one replaces the one thing with the other, and waits for it. */
-function isOfText({ fact: { args } }: Call): boolean {
+/** Whether the arguments are those of a string's `text.replace(/a/g, 'b')`. A store's `replace` takes two records and is awaited. */
+function isStringReplace({ fact: { args } }: Call): boolean {
   const [, by] = args;
   return (
     args.length === 2 &&
@@ -202,7 +202,7 @@ function lastName(receiver: Expression | null): string {
 
 const methods = new WeakMap<Program, ReadonlySet<string>>();
 
-/** Whether a class of the project has a method of this name, so that what it does is told there. */
+/** Whether any class of the project has a method of this name, whose body then shows its effects. */
 function isOwnMethod(program: Program, name: string): boolean {
   const names = getOrMake(
     methods,
@@ -217,13 +217,13 @@ function isOwnMethod(program: Program, name: string): boolean {
   return names.has(name);
 }
 
-/** `collection.insertOne(order, (error) => …)` */
+/** Whether the last argument is a callback: `collection.insertOne(order, (error) => …)`. */
 export function isToldByCallback({ args }: Call): boolean {
   return args.at(-1)?.kind === 'function';
 }
 
-/** Whether something is one of the stores that something else has. */
-function isBelowStore(receiver: Expression | null): boolean {
+/** Whether the receiver is a property of a repository group or a transaction, judged by name. */
+function isInRepositoryGroup(receiver: Expression | null): boolean {
   for (
     let e = receiver?.kind === 'member' ? receiver.object : null;
     e !== null;
@@ -233,7 +233,7 @@ function isBelowStore(receiver: Expression | null): boolean {
   return false;
 }
 
-/** `io.to(room).emit('typing')`, `socket.broadcast.emit('joined')`: nobody but browsers has rooms. */
+/** Whether the receiver is a browser socket, as only those have rooms: `io.to(room).emit('typing')`, `socket.broadcast.emit('joined')`. */
 function isToBrowsers(receiver: Expression | null): boolean {
   if (receiver?.kind === 'call') return receiver.callee.kind === 'member' && ROOMS.has(receiver.callee.name);
   return SOCKET_OBJECT.test(lastName(receiver));

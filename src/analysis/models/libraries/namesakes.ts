@@ -7,7 +7,7 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import type { Program } from '../../symbols/program.js';
 import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 
-/** A name that more functions have says nothing of which one is meant. */
+/** A name shared by more functions than this does not identify the callee. */
 const MOST_NAMESAKES = 3;
 
 const functionsByName = oncePerObject((program: Program) =>
@@ -21,7 +21,7 @@ const functionsByName = oncePerObject((program: Program) =>
   ),
 );
 
-/** The other functions of the project that a call in a function may mean by a name, where nothing is known of what it is made on: `request.user.pay()`. */
+/** Returns the other project functions that a call on an unknown receiver may refer to, by name: `request.user.pay()`. */
 export function namesakesOf(
   { program, isTogether }: InterpreterState,
   { file, start }: Span,

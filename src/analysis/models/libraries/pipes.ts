@@ -11,10 +11,10 @@ import { collect } from '../../interpreter/steps.js';
 import { MODULE } from '../../symbols/keys.js';
 import { symbolKey } from '../../symbols/program.js';
 
-/** Operators whose functions run when what comes before has failed: `TE.orElse(undo)`, `Effect.catchTag('NotFound', tell)`. */
+/** Operators whose callbacks run when an earlier step fails: `TE.orElse(undo)`, `Effect.catchTag('NotFound', tell)`. */
 const OF_FAILURES = /^(?:orElse|mapLeft|getOrElse|catch|tapError|mapError)(?![a-z])/;
 
-/** `pipe(order, save, TE.chain(tell))`: each step is done behind the one before it, and given what that gives. Null: the call is another. */
+/** Evaluates `pipe(order, save, TE.chain(tell))`, passing each step's result to the next. Returns null for any other call. */
 export function callPipe(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
   if (!isPipe(state, frame, fact.callee)) return null;
   const before = frame.nodes.length;
@@ -28,7 +28,7 @@ export function callPipe(state: InterpreterState, frame: Frame, fact: CallFact):
     }
     const given = evaluate(state, frame, step);
     const functions = alternatives(given).filter((each): each is FunctionValue => each.kind === 'function');
-    // What the first one, or an operator of the library, gives is what is to be done, `(tools) => …`; what else is a function is given the value.
+    // The first step and library operators yield tasks, `(tools) => …`, which run without arguments. Other functions receive the piped value.
     const args = index === 0 || (step.kind === 'call' && isOfPackage(state, frame.file, step.callee)) ? [] : [value];
     const at =
       index === 0 ? fact : { ...fact, start: step.start, end: step.end, line: lineAt(state, frame.file, step.start) };
@@ -42,7 +42,7 @@ export function callPipe(state: InterpreterState, frame: Frame, fact: CallFact):
   return value;
 }
 
-/** `flow` at the top of a module makes a function, which others call. */
+/** Whether the callee is a library's `pipe` or `flow`. A top-level `flow` is not, as it only defines a function. */
 function isPipe(state: InterpreterState, frame: Frame, callee: Expression): boolean {
   if (
     (callee.kind !== 'name' && callee.kind !== 'member') ||

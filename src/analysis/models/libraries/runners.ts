@@ -2,7 +2,7 @@ import { alternatives, union, type Value } from '../../domain/values.js';
 import { RUNNER_METHOD } from '../../heuristics/unknown-packages.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** What runs the functions that an instance of a package without an adapter is made with: `new CircuitBreaker(send)`. Null: it is made with none. */
+/** Returns methods that run the functions passed to the constructor of a package without an adapter: `new CircuitBreaker(send)`. Null if none is passed. */
 export function runnersOf(
   state: InterpreterState,
   module: string,

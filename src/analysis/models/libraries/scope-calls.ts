@@ -20,11 +20,11 @@ export interface ScopeCall {
   /** Null if it is computed. */
   readonly stage: string | null;
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
-  /** Its work returns the name of a `return`, `break` or `continue`, which is taken after the scope. */
+  /** Its callback returns the name of a `return`, `break` or `continue` to execute after the scope. */
   readonly handsOverExit: boolean;
   /** Set for a quiet scope: the protection that it states, or else `all-writes`. */
   readonly protection?: Protection | undefined;
-  /** For a scope in a loop: the calls of one round. */
+  /** For a scope in a loop: the span of the calls in one iteration. */
   readonly round?: Span | undefined;
 }
 

@@ -9,17 +9,17 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { MODULE } from '../../symbols/keys.js';
 
-/** What a stream runs, in this order. As methods of a class they begin with `_`. */
+/** The methods that a stream runs, in order. In a class they begin with `_`. */
 const WORK = ['transform', 'write', 'writev', 'flush', 'final'];
 const PIPELINES = /^(?:stream:(?:promises\.)?pipeline|pump:.*)$/;
-/** Calls that give a stream which comes to an end. A socket or a consumer tells `data`, too, for as long as the process lives. */
+/** Calls that return a finite stream. A socket or consumer also emits `data`, but for the life of the process. */
 const SOURCES = /^(?:createReadStream|createInterface|pipe|stream|cursor|parse(?:File|Stream|String)?)$/;
 const FOR_EACH = new Set(['data', 'line']);
 const AT_END = new Set(['end', 'finish', 'close']);
-/** Calls and variables between a listener and the source of its stream. */
+/** Maximum number of calls and variables between a listener and the source of its stream. */
 const FARTHEST = 8;
 
-/** The methods of a stream that is given them as options: `new Writable({ write })`. Null: something else is made. */
+/** Returns the stream methods passed as options, `new Writable({ write })`, or null for other constructors. */
 export function streamMethods(module: string, [options]: readonly Value[]): ReadonlyMap<string, Value> | null {
   if (module !== 'stream' || options?.kind !== 'object') return null;
   return new Map([...options.fields].filter(([name]) => WORK.includes(name)).map(([name, fn]) => [`_${name}`, fn]));
@@ -44,12 +44,12 @@ export function runStreams(state: InterpreterState, frame: Frame, call: Call): v
   }
 }
 
-/** A stream calls back when what it has started is done, and only then does the next one go on. */
+/** Waits for the pending effects: a stream calls back when its work is done, and only then does the next one continue. */
 function untilCalledBack(nodes: readonly Node[]): readonly Node[] {
   return nodes.length === 0 ? nodes : [...nodes, { kind: 'settled', until: null }];
 }
 
-/** Runs what is piped into, or listens to, a stream that the function has opened: `createReadStream(file).on('data', save)`. False: the call is no such listener's. */
+/** Runs the pipe targets and listeners of a stream that the function opened: `createReadStream(file).on('data', save)`. Returns whether the call adds such a listener. */
 export function followStream(state: InterpreterState, frame: Frame, call: Call): boolean {
   if (frame.ref.name === MODULE) return false;
   if (call.method === 'pipe')

@@ -16,7 +16,7 @@ interface Service {
   readonly own: ReadonlyMap<string, Value>;
 }
 
-/** The name under which a hook is for every action. */
+/** The wildcard that applies a hook to every action. */
 const ALL = '*';
 
 /** Notes the hooks of the actions of a service: `hooks: { after: { 'create|update': ['announce'] } }`, and those that an action has itself. */
@@ -63,7 +63,7 @@ function noteHook(
       line: fact.line,
       given: (result) => [...context, result],
     });
-  // A library stores for this action: there is no handler, so the hook is one, as that of an entity is.
+  // A library implements this write action, so there is no handler. The hook becomes the handler, like an entity hook.
   else if (action.kind === 'method' && hook.isBehind && !hook.isGeneral) {
     const at = { start: fact.start, end: fact.end, line: fact.line };
     ormHooks(state).set(functionKey(file, id), {

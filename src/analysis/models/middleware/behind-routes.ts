@@ -6,16 +6,16 @@ import { middlewareState } from './middlewares.js';
 import { findOrder, type Layer } from './routers.js';
 import { toArguments, type Left, type Visit } from './visits.js';
 
-/** A middleware that sees the requests of a route. `isLater`: it was added behind the route, and runs when that calls `next()`. */
+/** A middleware that applies to a route. `isLater`: it was added after the route, and runs when the route calls `next()`. */
 interface Covering {
   readonly layer: Layer;
   readonly isLater: boolean;
 }
 
-/** Express calls a middleware with so many parameters only with an error. */
-const OF_ERRORS = 4;
+/** Express treats a middleware with this many parameters as an error handler. */
+const ERROR_HANDLER_ARITY = 4;
 
-/** The routes that write and leave something on the request, each with what the middlewares above it publish of that. To be asked when every function has been run. */
+/** Returns the routes that write and set a value on the request, with the middleware publishes that depend on it. Call it after all functions have run. */
 export function followRoutes(state: InterpreterState): Followed[] {
   const publishing = [...middlewareState(state).used.values()].filter(
     (layer) =>
@@ -38,10 +38,12 @@ export function followRoutes(state: InterpreterState): Followed[] {
 
 /** Whether a middleware runs only after an error. */
 export function isForErrors({ program }: InterpreterState, { routing, value }: Layer): boolean {
-  return routing.behind !== 'all' && program.functionFact(value.file, value.id).parameters.length === OF_ERRORS;
+  return (
+    routing.behind !== 'all' && program.functionFact(value.file, value.id).parameters.length === ERROR_HANDLER_ARITY
+  );
 }
 
-/** Runs a route twice: to see all that it leaves, and then with the middlewares at each place where it does so. */
+/** Runs a route twice: first to collect what it sets on the request, then with the middlewares inserted at each assignment. */
 function followRoute(state: InterpreterState, { value, given }: Layer, covering: readonly Covering[]): Followed[] {
   const run = (visit: Visit): readonly Node[] => runAlone(state, value, toArguments(state, given, visit));
   const all = new Map<string, Value>();

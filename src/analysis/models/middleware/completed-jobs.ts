@@ -43,13 +43,13 @@ export function noteCompletion(
   });
 }
 
-/** Makes those listeners hooks of the processors of their queues. To be done when every function has been run. */
+/** Attaches the completion listeners to their queues' processors as hooks. Call it after all functions have run. */
 export function hookCompletions(state: InterpreterState): void {
   for (const completion of middlewareState(state).completions.values())
     for (const { value } of findProcessors(state, completion)) noteHooked(state, value, completion);
 }
 
-/** Those of the queue in the same package; where its name is not known, the only one that the same file sets up. */
+/** Returns the queue's processors in the same package. If its name is unknown, returns the same file's processor, if there is just one. */
 function findProcessors(
   state: InterpreterState,
   { bus, queue, span: { file } }: Completion,
@@ -64,7 +64,7 @@ function findProcessors(
   return near.length === 1 ? near : [];
 }
 
-/** Notes the methods beside a processor that a decorator makes such listeners: `@OnWorkerEvent('completed')`. */
+/** Records the completion listeners that a decorator declares in a processor's class: `@OnWorkerEvent('completed')`. */
 export function noteDecoratedCompletions(
   state: InterpreterState,
   processor: FunctionValue,

@@ -16,26 +16,26 @@ import { summarizeFunction } from '../../interpreter/summaries.js';
 import { spanKey } from '../../symbols/keys.js';
 import type { At } from './middlewares.js';
 
-/** What a handler does, together with what a framework runs for it. */
+/** The effects of a handler, including those of its middlewares and hooks. */
 export interface Followed {
   readonly value: FunctionValue;
   readonly nodes: readonly Node[];
 }
 
-/** What a middleware does, and those of its publishes that tell of the handler, by the ways that lead to them. */
+/** A middleware's effects, and its publishes that concern the handler, keyed by call path. */
 export interface Telling {
   readonly body: readonly Node[];
   readonly ways: ReadonlyMap<string, PublishEffect>;
 }
 
-/** Marks what a handler has left, so that it is recognised as a message. */
+/** Marks a value that the handler set, so that it is recognised as a message. */
 const LEFT = 'left by the handler';
-/** Publishes of one middleware that are looked at. */
+/** Maximum number of publishes examined per middleware. */
 const MOST_WAYS = 200;
 
 const tellings = new WeakMap<CallNode, Telling & { readonly isBehind: boolean }>();
 
-/** What a function does when a framework calls it. */
+/** Returns the effects of a function that a framework calls with these arguments. */
 export function runGiven(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
   return summarizeFunction(state, {
     value,
@@ -45,12 +45,12 @@ export function runGiven(state: InterpreterState, value: FunctionValue, args: re
   }).nodes;
 }
 
-/** The same, as an entry of its own. */
+/** Like `runGiven`, but as a separate entry point. */
 export function runAlone(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
   return guarded(state, value.file, () => runGiven(state, value, args), []);
 }
 
-/** All publishes of a run. */
+/** Indexes the publishes in an effect tree by call path. */
 export function toTelling(body: readonly Node[]): Telling {
   const ways = new Map<string, PublishEffect>();
   let left = MOST_WAYS;
@@ -68,7 +68,7 @@ export function toTelling(body: readonly Node[]): Telling {
   return { body, ways };
 }
 
-/** The publishes that depend on what a handler leaves: it is their message, or without it they are not done, or go elsewhere. An access log goes out either way. */
+/** Returns the publishes that depend on a value set by the handler: it is their message, or without it they are skipped or go elsewhere. This excludes an access log. */
 export function toTellingOf(left: Value, run: (left: Value) => readonly Node[]): Telling {
   const without = toTelling(run(NOTHING)).ways;
   const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
@@ -83,7 +83,7 @@ export function toTellingOf(left: Value, run: (left: Value) => readonly Node[]):
   };
 }
 
-/** The call of a middleware by its framework, shown at the place that causes it. */
+/** Builds the node for a framework's call of a middleware, located at the code that causes it. */
 export function toFrameworkCall(
   state: InterpreterState,
   { file, id }: FunctionValue,
@@ -108,7 +108,7 @@ export function toFrameworkCall(
   return { kind: 'inline', body: [call] };
 }
 
-/** Of the pairs of a run, those whose publish a middleware does for the handler. One that runs behind the handler finds its writes committed, wherever the call is shown. */
+/** Returns the pairs of a handler's write and a middleware's publish. A middleware that runs after the handler sees its writes committed, wherever the call is shown. */
 export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pair[]): Pair[] {
   return pairs.flatMap((pair): Pair[] => {
     const {
@@ -128,7 +128,7 @@ export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pa
 }
 
 function findCommit(nodes: readonly Node[], transaction: Transaction): Commit | undefined {
-  // A set goes on over what is added while it is gone through.
+  // Iterating over a set also visits the items added meanwhile.
   const lists = new Set([nodes]);
   for (const list of lists) {
     for (const node of list) {

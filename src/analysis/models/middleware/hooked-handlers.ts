@@ -6,13 +6,13 @@ import { functionKey, spanKey } from '../../symbols/keys.js';
 import { runAlone, toFrameworkCall, toTelling, toTellingOf, type Followed, type Telling } from './framework-calls.js';
 import { keepBest, middlewareState, type At } from './middlewares.js';
 
-/** A function that a framework runs before a handler, or when that has succeeded, and where it is told to. */
+/** A function that a framework runs before a handler or after it succeeds, and where it is registered. */
 export interface HandlerHook extends At {
   readonly value: FunctionValue;
   readonly isBehind: boolean;
   /** What it is called with, given the result of the handler. */
   readonly given: (result: Value) => readonly Value[];
-  /** Whether it is there for handlers in general, where its registration says so. */
+  /** Whether it applies to all handlers, if its registration says so. */
   readonly isGeneral?: boolean;
 }
 
@@ -26,7 +26,7 @@ interface Ran {
   readonly telling: Telling;
   /** Equal for hooks that publish the same. */
   readonly says: string;
-  /** What the handler does. */
+  /** The handler's effects. */
   readonly nodes: readonly Node[];
 }
 
@@ -39,7 +39,7 @@ export function noteHooked(state: InterpreterState, handler: FunctionValue, hook
   });
 }
 
-/** The handlers that write, each with a hook that publishes. Of a hook for handlers in general, only what depends on their result counts. To be asked when every function has been run. */
+/** Returns the handlers that write and have a hook that publishes. For a general hook, only publishes that depend on the result count. Call it after all functions have run. */
 export function followHooks(state: InterpreterState): Followed[] {
   const all = [...middlewareState(state).hooked.values()].flatMap((hook) => runHooked(state, hook));
   return all.filter(writes).flatMap((ran): Followed[] => {
@@ -78,7 +78,7 @@ function writes({ nodes }: Ran): boolean {
   return hasKind(kindsIn(nodes), 'write');
 }
 
-/** Whether one registration has a hook say the same of several handlers, or it says the same of one that writes nothing. */
+/** Whether a hook is general: it publishes the same for several handlers of one registration, or for a handler that does not write. */
 function isGeneral({ hook, says }: Ran, all: readonly Ran[]): boolean {
   const isOther = ({ handler }: Hooked): boolean => closureKey(handler) !== closureKey(hook.handler);
   return (

@@ -7,13 +7,13 @@ import type { Hooked } from './hooked-handlers.js';
 import type { Layer, Mount } from './routers.js';
 import type { Visit } from './visits.js';
 
-/** What frameworks run around the handlers of the project, as far as the code has been run. */
+/** The routes, middlewares and hooks found so far. */
 export interface Middlewares {
   readonly routes: Map<string, Layer>;
   readonly used: Map<string, Layer>;
   /** Where each router is mounted. */
   readonly mounts: Map<string, Map<string, Mount>>;
-  /** Plug-ins whose hooks are those of whoever registers them: `fp(plugIn)`. */
+  /** Plug-ins that share their hooks with the router that registers them: `fp(plugIn)`. */
   readonly shared: Set<string>;
   readonly hooked: Map<string, Hooked>;
   readonly completions: Map<string, Completion>;
@@ -27,7 +27,7 @@ export interface At {
   readonly line: number;
 }
 
-/** Before anything has been run. */
+/** Returns the initial, empty state. */
 function noMiddlewares(): Middlewares {
   return {
     routes: new Map(),
@@ -40,7 +40,7 @@ function noMiddlewares(): Middlewares {
   };
 }
 
-/** Keeps a registration. Its code may be run several times: the run counts that knows most of what the function sees. */
+/** Stores a registration. If it is evaluated several times, the closure with the most known variables wins. */
 export function keepBest<T extends { readonly value: FunctionValue }>(all: Map<string, T>, key: string, one: T): void {
   const known = all.get(key);
   if (known === undefined || knownNames(known.value) < knownNames(one.value)) all.set(key, one);

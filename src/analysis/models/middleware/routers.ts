@@ -12,7 +12,7 @@ import { keepBest, middlewareState } from './middlewares.js';
 /** Where something is added to an application or a router. */
 export interface Mount {
   readonly router: string;
-  /** Segments of its path; `${}`: any number of them that are not known. */
+  /** Path segments. `${}` stands for any number of unknown ones. */
   readonly path: readonly string[];
   readonly span: Span;
   /** The function that adds it: within one, the order is known. */
@@ -27,11 +27,11 @@ export interface Layer extends Mount {
   readonly given: readonly Value[];
 }
 
-const UNTOLD = '${}';
+const UNKNOWN_SEGMENTS = '${}';
 /** Routers that lie deeper within each other are not followed. */
 const DEEPEST = 6;
 
-/** Notes what a call adds to an application or a router. Gives the router that it makes; null: none. */
+/** Records what a call adds to an application or router. Returns the router that it creates, or null. */
 export function noteRouting(
   state: InterpreterState,
   frame: Frame,
@@ -70,7 +70,7 @@ export function noteRouting(
   return null;
 }
 
-/** Notes the hooks among the options of a route that run behind it: `app.post('/orders', { onResponse: tell }, place)`. */
+/** Records the hooks in a route's options, which run after it: `app.post('/orders', { onResponse: tell }, place)`. */
 function noteOwnHooks(state: InterpreterState, { args }: Call, { events = [] }: Routing): void {
   const handler = args.flatMap(partsOf).findLast((value) => value.kind === 'function');
   const hooks = args.flatMap((arg) =>
@@ -106,10 +106,10 @@ function pathOf({ args }: Call): readonly string[] {
   const [first] = args;
   const text = first?.kind === 'string' ? first.value : first?.kind === 'template' ? first.text : null;
   if (text !== null) return text.split('/').filter((segment) => segment !== '');
-  return args.length > 1 && first?.kind !== 'function' && first?.kind !== 'external' ? [UNTOLD] : [];
+  return args.length > 1 && first?.kind !== 'function' && first?.kind !== 'external' ? [UNKNOWN_SEGMENTS] : [];
 }
 
-/** Whether a middleware was added before a route whose requests it sees, or behind it. Null: it sees none of them. */
+/** Returns whether a middleware was added before or after a route, or null if it does not apply to the route. */
 export function findOrder(state: InterpreterState, middleware: Layer, route: Layer): 'before' | 'behind' | null {
   if (middleware.routing !== route.routing) return null;
   const routers = routersOf(state, middleware.router, 0);
@@ -134,7 +134,7 @@ function routersOf(state: InterpreterState, router: string, depth: number): read
     : [...above.values()].flatMap((mount) => routersOf(state, mount.router, depth + 1));
 }
 
-/** A route as its own router sees it, and as each of those above does. */
+/** Returns a route's path relative to its own router and to each ancestor. */
 function waysTo(state: InterpreterState, mount: Mount, depth: number): readonly Mount[] {
   const above =
     depth > DEEPEST
@@ -151,7 +151,8 @@ function waysTo(state: InterpreterState, mount: Mount, depth: number): readonly 
 function covers({ path: prefix, routing }: Layer, path: readonly string[]): boolean {
   for (const [index, segment] of prefix.entries()) {
     const other = path[index];
-    if (segment.includes('*') || segment.includes(UNTOLD) || other?.includes(UNTOLD) === true) return true;
+    if (segment.includes('*') || segment.includes(UNKNOWN_SEGMENTS) || other?.includes(UNKNOWN_SEGMENTS) === true)
+      return true;
     if (other === undefined || (segment !== other && !segment.startsWith(':'))) return false;
   }
   return routing.isExact !== true || prefix.length === 0 || prefix.length === path.length;

@@ -19,7 +19,7 @@ export interface Left extends At {
 export interface Visit {
   /** What the route has left, by slot. */
   readonly left?: ReadonlyMap<string, Value>;
-  /** The route is done, so that this can be seen. */
+  /** The route has finished, so `left` is visible. */
   isBehind?: boolean;
   /** Events of the response whose listeners run behind the route. */
   readonly ends?: readonly string[];
@@ -30,7 +30,7 @@ export interface Visit {
 /** Stands for `next` among the methods of a request. */
 const NEXT = '(next)';
 
-/** The arguments of a visit: the objects of the request, which carry a token so that no other run is taken for this one, and `next`. */
+/** Returns the request objects and `next`. A unique token on the objects keeps memoized runs apart. */
 export function toArguments(state: InterpreterState, given: readonly Value[], visit: Visit): readonly Value[] {
   const { visits } = middlewareState(state);
   const token = `request ${visits.size}`;
@@ -44,13 +44,13 @@ function visitOf(state: InterpreterState, { token }: ExternalValue): Visit | und
   return token === null ? undefined : middlewares.visits.get(token);
 }
 
-/** What the route has left on an object of the request under a name, where the code that asks runs behind it. */
+/** Returns a property that the route set on a request object, if the reading code runs after the route. */
 export function findLeft(state: InterpreterState, object: ExternalValue, name: string): Value | undefined {
   const visit = visitOf(state, object);
   return visit?.isBehind === true ? visit.left?.get(`${object.type}.${name}`) : undefined;
 }
 
-/** Notes what is put on an object of the request. What a `catch` leaves tells of the failure; a list that is begun empty is followed where it is filled. */
+/** Records an assignment to a request object. Skips those in a `catch`, which describe a failure, and empty arrays, which are tracked where they are filled. */
 export function noteLeft(
   state: InterpreterState,
   frame: Frame,
@@ -77,7 +77,7 @@ export function noteLeft(
   });
 }
 
-/** A call on an object of a request that is being followed. Null: it does what it does for any request. */
+/** Evaluates a call on a tracked request object. Returns null if it needs no special handling. */
 export function callInVisit(
   state: InterpreterState,
   frame: Frame,

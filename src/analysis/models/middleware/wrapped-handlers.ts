@@ -14,13 +14,13 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 import { noteHooked, type HandlerHook } from './hooked-handlers.js';
 
-/** Under this name a wrapped handler has the function that it wraps. */
+/** The property under which a wrapper stores its handler. */
 const HANDLER = '(handler)';
 
-/** The hooks that a wrapped handler has so far, by its members. */
+/** The hooks added to a wrapper so far, keyed by its map of members. */
 const hooksOf = new WeakMap<ReadonlyMap<string, Value>, readonly HandlerHook[]>();
 
-/** What a package makes of a handler: `middy(place)`. */
+/** Returns the wrapper that a package builds around a handler: `middy(place)`. */
 export function toWrapped(state: InterpreterState, made: ExternalValue, handler: Value = UNKNOWN): ExternalValue {
   handOver(state, [handler]);
   return { ...made, extra: new Map([[HANDLER, handler]]) };
@@ -37,7 +37,7 @@ export function callWrapped(
     return union(...functionsIn(handler).map((fn) => invoke(state, frame, fn, call, false).value));
   const given = call.args.flatMap(alternatives).flatMap((arg) => (arg.kind === 'array' ? arg.items : [arg]));
   handOver(state, given);
-  // Of a chain of calls, only this link.
+  // The span covers only this call of the chain.
   const span = spanOf(frame.file, { start: call.fact.callee.end - (call.method ?? '').length, end: call.fact.end });
   const added = [wraps.before, wraps.after].flatMap((name) =>
     given
