@@ -6,7 +6,7 @@ import { allAlternatives, type Value } from '../../domain/values.js';
 import type { Frame } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 
-/** Notes that a transaction is given this list. Gives its body: what the arguments do, and later on the writes that were made before. */
+/** Records the list in `$transaction([…])`. Returns its body: the arguments' effects, to which earlier writes are added later. */
 export function noteBatch(frame: Frame, list: Value, ofArguments: readonly Node[]): readonly Node[] {
   const items = allAlternatives(allAlternatives([list]).flatMap((each) => (each.kind === 'array' ? each.items : [])));
   const body = [...ofArguments];
@@ -14,7 +14,7 @@ export function noteBatch(frame: Frame, list: Value, ofArguments: readonly Node[
   return body;
 }
 
-/** When a function has been run: moves the writes that it makes for a transaction, `list.push(prisma.order.create(…))`, into that. */
+/** After a function is evaluated, moves writes such as `list.push(prisma.order.create(…))` into their batch transaction. */
 export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
   const awaited: Span[] = [];
   visitSteps(steps, (e) => {
@@ -38,7 +38,7 @@ export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
   }
 }
 
-/** The code of one function without some nodes, which go to `taken`. Those of closures are shared by their runs: nothing is changed in place. */
+/** Returns a copy of the tree with matching nodes moved to `taken`. It copies because calls of a closure share nodes. */
 function takeOut(nodes: readonly Node[], isTaken: (node: Node) => boolean, taken: Node[]): Node[] {
   const rest = (inner: readonly Node[]): Node[] => takeOut(inner, isTaken, taken);
   return nodes.flatMap((node): Node[] => {

@@ -6,7 +6,7 @@ import type { ClassRef } from '../../symbols/program.js';
 import { isCalledOutbox } from '../bus/relays.js';
 import { isNewEvent } from './stored-events.js';
 
-/** An entity that a receiver is for, when its class has methods, or saves itself (active record); other entities are data, and unknown. */
+/** Returns the receiver's entity if its class has methods or is an active record. Plain data entities are unknown. */
 export function entityValue(
   state: InterpreterState,
   frame: Frame,
@@ -20,7 +20,7 @@ export function entityValue(
       : receiver.target === null
         ? null
         : nearestClass(state, frame.file, receiver.target));
-  // Without a class of the project, a model and what it finds are described alike. One that happens to be called like the model is no such class.
+  // Without a project class, a model and its rows share one type. A class that only shares the model's name is ignored.
   const isModel = state.catalog.type(`${receiver.module}:${receiver.type}`)?.isEntity === true;
   if (ref !== null && (externalBase(state, ref)?.entity !== undefined || (!isModel && hasMethods(state, ref))))
     return newInstance(state, ref);
@@ -31,14 +31,14 @@ function hasMethods(state: InterpreterState, ref: ClassRef): boolean {
   return chainOf(state, ref).some((each) => state.program.classFact(each).methods.length > 0);
 }
 
-/** What the code has just made: of an outbox, a row that is new, whatever stores it. */
+/** Marks a newly constructed outbox row as new, so that any call that stores it counts as an insert. */
 export function asNewRow<Made extends Value>({ program }: InterpreterState, made: Made): Made {
   const table =
     made.kind === 'instance' ? program.classFact(made.ref).name : made.kind === 'external' ? made.target : null;
   return isCalledOutbox(table ?? '') ? { ...made, isNew: true } : made;
 }
 
-/** What `create` gives: an entity, which may save itself where nothing is known of its class, as in a base class of repositories. A new event is still what it was made of. */
+/** Returns the entity from `create(…)`. If its class is unknown, as in a base repository, it may be an active record. For a new event, returns the argument. */
 export function createdValue(state: InterpreterState, frame: Frame, receiver: ExternalValue, given: Value): Value {
   const entity = asNewRow(state, entityValue(state, frame, receiver, undefined));
   if (entity.kind === 'unknown' && receiver.target !== null && isNewEvent(receiver.target, [given])) return given;
@@ -51,7 +51,7 @@ export function createdValue(state: InterpreterState, frame: Frame, receiver: Ex
     : externalOf(creates, { target: receiver.target, isRow: true });
 }
 
-/** The class of a name whose file lies nearest; services of a repository may each have their own. */
+/** Returns the class of this name closest to `file`, since each service in a repository may define its own. */
 function nearestClass(state: InterpreterState, file: string, name: string): ClassRef | null {
   const folders = (other: string): number => {
     const [a, b] = [file.split('/'), other.split('/')];

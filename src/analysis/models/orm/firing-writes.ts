@@ -31,7 +31,7 @@ function enclosureOf({ effect, transaction }: Occurrence<WriteEffect>): Enclosur
   return effect.transaction.kind === 'none' && transaction.site.style === 'callback' ? 'batch' : 'transaction';
 }
 
-/** Whether a write is given a transaction by an unseen caller. A connection or manager from such a caller does not imply one. */
+/** Whether an unseen caller passes the write a transaction. Passing a connection or manager does not imply one. */
 function namesTransaction(write: WriteEffect): boolean {
   const { transaction: ref } = write;
   const isDeclaredHandle = ref.kind === 'runner' && ref.orAmbient !== true && isOnlyDeclared(ref);
@@ -56,7 +56,7 @@ export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hoo
   return isUsuallyInside ? inside > 0 || writes.length === 0 : inside > writes.length - inside;
 }
 
-/** The best match: by entity and operation, then by operation where the entity is not known, then by entity alone. */
+/** Returns the writes that fire a hook: matched by entity and operation, else by operation (entity unknown), else by entity. */
 function firingWrites(all: readonly SeenWrite[], { matcher, entities }: Hook, isExact: boolean): readonly SeenWrite[] {
   const ofOrm = all.filter(({ effect }) => effect.orm === matcher.orm);
   const isOfEntity = ({ effect }: SeenWrite): boolean =>

@@ -4,7 +4,7 @@ import { visitFile } from '../../../ir/visit.js';
 import { HOOK_FUNCTION } from '../../heuristics/databases.js';
 import type { Program } from '../../symbols/program.js';
 
-/** The hook that a function is named, decorated or listed as, `hooks: { afterChange: [notify] }`; null if there is none. */
+/** Returns the hook name from a function's name, decorator or listing (`hooks: { afterChange: [notify] }`), or null. */
 export function findHookName(program: Program, fact: FunctionFact): string | null {
   const names = [fact.name ?? '', ...fact.decorators.map(({ name }) => name)];
   return names.find((name) => HOOK_FUNCTION.test(name)) ?? listedHooks(program).get(fact) ?? null;

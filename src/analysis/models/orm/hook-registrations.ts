@@ -11,7 +11,7 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import { ormHooks, type GivenHook, type Hook } from './hooks.js';
 
-/** A call, or a decorator, that gives an ORM functions. */
+/** A call or decorator that registers ORM hooks. */
 interface HookingCall {
   readonly args: readonly Value[];
   readonly method: string;
@@ -19,7 +19,7 @@ interface HookingCall {
   readonly on?: ExternalValue;
 }
 
-/** Notes the functions that a call gives an ORM to call around its writes. True: that is all that the call is for. */
+/** Records the hooks that a call registers, as in `schema.post('save', fn)`. Returns true if the call does nothing else. */
 export function noteHooks(
   state: InterpreterState,
   file: string,
@@ -48,7 +48,7 @@ export function noteHooks(
   return true;
 }
 
-/** The row of a hook, with the methods that the class or the model has which the hook is given to. */
+/** Returns the row that a hook receives, with the methods of the class or model that the hook is registered on. */
 function rowOf(state: InterpreterState, row: ExternalValue, { heir }: ExternalValue): Value {
   if (heir !== undefined) return instanceOf(heir);
   return row.extra === null ? withMethods(state, row, row.target) : row;
@@ -104,7 +104,7 @@ function noteHook(
   }
 }
 
-/** The event of this name; undefined if no write fires it. One whose name is not known may be fired by any write. */
+/** Returns the named hook event, or undefined if no write fires it. Any write may fire an event with an unknown name. */
 function eventOf({ events, unrelated }: HookCall, name: string | null): HookEvent | undefined {
   const [first] = Object.values(events);
   if (name === null) return first === undefined ? undefined : { ...first, firedBy: undefined };
@@ -118,7 +118,7 @@ function addHook(state: InterpreterState, added: GivenHook): void {
   const key = functionKey(added.value.file, added.value.id);
   const known = hooks.get(key) ?? added;
   const isModelled = ({ matcher }: GivenHook): boolean => matcher.isInside !== 'unknown';
-  // A plug-in that is run by itself is given no options.
+  // A plug-in analysed as an entry point has no options, so prefer the registration that knows more names.
   const isBetter =
     isModelled(known) === isModelled(added) ? knownNames(known.value) <= knownNames(added.value) : isModelled(added);
   const kept = isBetter ? added : known;
@@ -128,7 +128,7 @@ function addHook(state: InterpreterState, added: GivenHook): void {
   hooks.set(key, { ...kept, owners, matcher: { ...kept.matcher, firedBy } });
 }
 
-/** What the hook is called with: the write is one of its parameters, or a property of one. */
+/** Returns the arguments for a hook that runs the write itself: the write is an argument, or a property of one. */
 function presetOf({ parameter, yields }: NonNullable<HookCall['through']>, target: string | null): Value[] {
   const write = externalOf(yields, { target, transaction: { kind: 'ambient' } });
   if (typeof parameter === 'number') return [...Array.from({ length: parameter }, () => UNKNOWN), write];
@@ -142,7 +142,7 @@ function fieldsOf(value: Value): Iterable<readonly [string, Value]> {
   return value.kind === 'object' ? value.fields : [];
 }
 
-/** Texts of a value or of a list; those of a list that are writes come alone, in reverse, so that the first one names the hook. */
+/** Returns the event names in a string or list. If some are write events, returns only those, reversed so that the first names the hook. */
 function textsOf(value: Value, { events }: HookCall): readonly (string | null)[] {
   const texts = alternatives(value)
     .flatMap((one) => (one.kind === 'array' ? one.items : [one]))
@@ -151,7 +151,7 @@ function textsOf(value: Value, { events }: HookCall): readonly (string | null)[]
   return writes.length > 0 ? writes.toReversed() : texts;
 }
 
-/** Notes the functions in decorators of classes: `@post<Order>('save', tell)`. */
+/** Records the hooks in class decorators: `@post<Order>('save', notify)`. */
 export function noteDecoratorHooks(state: InterpreterState, { file, classes }: FileFacts): void {
   for (const { name, decorators } of classes)
     for (const decorator of decorators) noteDecorator(state, file, decorator, name);

@@ -11,7 +11,7 @@ import { runsInTransaction, type SeenWrites } from './firing-writes.js';
 import { entitiesOfClass, entitiesOfOwners, entitiesOfSubscriber } from './hook-entities.js';
 import { findHookName } from './hook-names.js';
 
-/** A function that an ORM calls around a write, and where it was told so. */
+/** A function that an ORM calls around a write, and where it is registered. */
 export interface Hook {
   readonly matcher: HookEvent & { readonly orm: string };
   /** The hook itself runs the write. */
@@ -24,21 +24,21 @@ export interface Hook {
   readonly entities: readonly string[];
 }
 
-/** A hook that is a function given in a call. */
+/** A hook registered by passing a callback: `schema.post('save', fn)`. */
 export interface GivenHook extends Omit<Hook, 'entities'> {
   readonly value: FunctionValue;
   /** The models, schemas or entity names that it is registered on; null: all. */
   readonly owners: readonly (ExternalValue | string | null)[];
 }
 
-/** The hook that a function is; null if it is none. */
+/** Returns the function's hook registration, or null if it is not a hook. */
 export function findHook(state: InterpreterState, file: string, fact: FunctionFact): Hook | null {
   const given = ormHooks(state).get(functionKey(file, fact.id));
   if (given !== undefined) return { ...given, entities: entitiesOfOwners(state, given.owners) };
   return hookOf(state, file, fact);
 }
 
-/** What a function does that an ORM calls around a write: the write comes first, and is committed then or is not. */
+/** Returns a hook's effects preceded by the write that fires it, inside a transaction if the hook runs before the commit. */
 export function withHookedWrite(
   state: InterpreterState,
   { file, fact, nodes }: { readonly file: string; readonly fact: FunctionFact; readonly nodes: readonly Node[] },
@@ -53,7 +53,7 @@ export function withHookedWrite(
   const { matcher, at, target } = hook;
   if (matcher.isInside === 'unknown') return [unmodelledHook(matcher.name, hook.file, at), ...nodes];
   const span = spanOf(hook.file, at);
-  // One that sees to it that its event waits for the commit has asked whether there is a transaction.
+  // A hook that defers its event until the commit has already checked for a transaction.
   const isInside =
     matcher.isInside === 'as-written'
       ? runsInTransaction(state, seen, hook) && !nodes.some(isDeferred)
@@ -104,7 +104,7 @@ function isDeferred(node: Node): boolean {
   return node.kind === 'deferred' || childrenOf(node).some((nodes) => nodes.some(isDeferred));
 }
 
-/** By a decorator of the method or of its class, by the interface that this implements, or the class that it extends. */
+/** Recognises a hook by a method or class decorator, an implemented interface, or the base class. */
 function hookOf(state: InterpreterState, file: string, fact: FunctionFact): Hook | null {
   for (const decorator of fact.decorators) {
     const symbol = state.program.lookup(file, decorator.name);
@@ -131,5 +131,5 @@ function hookOf(state: InterpreterState, file: string, fact: FunctionFact): Hook
     : { matcher, file, at, target: base?.target ?? null, entities: entitiesOfClass(state, ref) };
 }
 
-/** The functions that an ORM has been given to call around its writes, by their keys. */
+/** The hooks registered as callbacks, by function key. */
 export const ormHooks = modelState(() => new Map<string, GivenHook>());

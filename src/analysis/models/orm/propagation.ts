@@ -3,7 +3,7 @@ import { alternatives, type Value } from '../../domain/values.js';
 
 type Scope = Extract<Node, { kind: 'scope' }>;
 
-/** What an ambient transaction does where it is not the default, by the names that both libraries take from Spring: `NOT_SUPPORTED`, `NotSupported`. */
+/** Non-default propagation modes, by the names that both libraries take from Spring: `NOT_SUPPORTED`, `NotSupported`. */
 const propagations: Readonly<Record<string, 'joins' | 'none' | 'own'>> = {
   supports: 'joins',
   notsupported: 'none',
@@ -11,7 +11,7 @@ const propagations: Readonly<Record<string, 'joins' | 'none' | 'own'>> = {
   requiresnew: 'own',
 };
 
-/** What a decorator or a call that was given these arguments puts around its body: a transaction, nothing, or code that no transaction holds. */
+/** Applies the `propagation` argument: returns the body in a transaction, unwrapped, or outside any transaction. */
 export function ambientScope(scope: Scope, args: readonly Value[]): readonly Node[] {
   const told = args
     .flatMap(alternatives)

@@ -8,14 +8,14 @@ import { doneAtOnce, joinedTransaction, notDone, rejoin } from '../../interprete
 import { spanOf } from '../../symbols/keys.js';
 import { changesRow } from '../bus/relays.js';
 
-/** The query that a call yields which adds a write to one, or starts one; null: the call does not build. */
+/** Returns the query builder that a call starts or adds a write to, or null if the call returns no builder. */
 export function queryAfter(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue | null {
   const yields = state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method ?? ''}()`];
   const value = yields === undefined ? receiver : yieldValue(yields, receiver, call.args);
   return isQuery(state, value) ? value : null;
 }
 
-/** What a call on a query with a write in it yields: the same query, in the transaction that the call names. */
+/** Evaluates a call on a builder that holds a write. Returns the same query, in the transaction that the call passes, if any. */
 export function continueQuery(state: InterpreterState, frame: Frame, query: WrittenQuery, call: Call): Value {
   const shape = state.catalog.type(`${query.of.module}:${query.of.type}`);
   const isAtOnce = shape?.runs?.includes(call.method ?? '') === true;

@@ -3,7 +3,7 @@ import type { ExternalValue } from '../../domain/values.js';
 import { transactionAt, type InterpreterState } from '../../interpreter/state.js';
 import { MODULE } from '../../symbols/keys.js';
 
-/** The transaction of a value: its own, or where it has none and is shared by a request, whichever the request has begun. */
+/** Returns a value's own transaction or, if it has none and is shared within a request, the one that the request began. */
 export function transactionOfValue(state: InterpreterState, value: ExternalValue): TransactionRef {
   if (value.transaction.kind !== 'none' || state.catalog.type(`${value.module}:${value.type}`)?.isShared !== true)
     return value.transaction;

@@ -11,7 +11,7 @@ import {
 import { STATUS_COLUMN } from '../../heuristics/outboxes.js';
 import type { Call } from '../../interpreter/calls.js';
 
-/** What a write says about the row, as far as its columns tell it. */
+/** Classifies a write by its columns: a last-seen update, housekeeping, or an update that sets no status. */
 export function changeOf(
   call: Call,
   sql: string | null,
@@ -20,7 +20,7 @@ export function changeOf(
   const areAll = (meant: Heuristic): boolean => columns.length > 0 && columns.every((name) => meant.test(name));
   return {
     ...(areAll(LAST_SEEN_COLUMN) ? { isSighting: true } : {}),
-    ...(areAll(UPKEEP_COLUMN) || forgetsExpired(call, sql) ? { isUpkeep: true } : {}),
+    ...(areAll(UPKEEP_COLUMN) || deletesExpiredRows(call, sql) ? { isUpkeep: true } : {}),
     ...(marksNothing(call, sql) ? { marksNothing: true } : {}),
   };
 }
@@ -39,8 +39,8 @@ function columnsSet({ args }: Call, sql: string | null): readonly string[] {
   return [...(inner?.kind === 'object' ? inner.fields : fields).keys()];
 }
 
-/** Whether a call deletes what has expired. */
-function forgetsExpired({ method, args }: Call, sql: string | null): boolean {
+/** Whether a call deletes expired rows. */
+function deletesExpiredRows({ method, args }: Call, sql: string | null): boolean {
   if (sql !== null) return EXPIRY_STATEMENT.test(sql);
   return (
     DELETE_OPERATION.test(method ?? '') &&
@@ -48,7 +48,7 @@ function forgetsExpired({ method, args }: Call, sql: string | null): boolean {
   );
 }
 
-/** Whether an update changes what a row is about, `price`, and nothing else: all of its columns are known. Of `update(id, changes)`, only the first argument need not be. */
+/** True if all of an update's columns are known and none is a status, as in `update(id, { price })`. The first argument may be unknown. */
 function marksNothing({ args }: Call, sql: string | null): boolean {
   if (sql !== null) return /^\s*update\b/i.test(sql) && !STATUS_COLUMN.test(sql);
   const [first, ...others] = args;

@@ -17,13 +17,13 @@ import { isCalledOutbox, isEventQueue } from '../bus/relays.js';
 import { busState } from '../bus/state.js';
 
 interface Columns {
-  /** Those that say which event a row is. */
+  /** Matches the column that holds the event's type. */
   readonly kind: Heuristic;
-  /** Those that hold what it tells. */
+  /** Matches the column that holds the event's payload. */
   readonly body: Heuristic;
 }
 
-/** Chats, notices and logs have a type and a text, too: only a table whose name tells of events may have just these. */
+/** Chats, notices and logs also have a type and a text, so these looser patterns apply only to tables named like event tables. */
 const OF_EVENTS: Columns = {
   kind: EVENT_TABLE_TYPE_COLUMN,
   body: EVENT_TABLE_BODY_COLUMN,
@@ -36,10 +36,10 @@ const OF_ANY: Columns = {
 /** Columns that an `INSERT` names. */
 const INSERTED = /\binsert\s+into\s+[^\s(]+\s*\(([^)]*)\)/i;
 
-/** A row lies at most this deep in what a call is given: `create({ data: [{ type, payload }] })`. */
-const DEEPEST = 3;
+/** Maximum nesting depth of a row in an argument: `create({ data: [{ type, payload }] })`. */
+const MAX_ROW_DEPTH = 3;
 
-/** Whether some value is a row for a table that holds an event, by its columns, or has one in it. */
+/** Whether any value is, or contains, a row with the columns of an event. */
 export function holdsEvent({ program }: InterpreterState, table: string, values: readonly Value[]): boolean {
   const isHolding = (value: Value, depth: number): boolean => {
     if (value.kind === 'instance')
@@ -49,7 +49,7 @@ export function holdsEvent({ program }: InterpreterState, table: string, values:
       );
     if (value.kind === 'object' && hasEventColumns(table, [...value.fields.keys()])) return true;
     const inner = value.kind === 'array' ? value.items : value.kind === 'object' ? [...value.fields.values()] : [];
-    return depth < DEEPEST && inner.flatMap(alternatives).some((each) => isHolding(each, depth + 1));
+    return depth < MAX_ROW_DEPTH && inner.flatMap(alternatives).some((each) => isHolding(each, depth + 1));
   };
   return values.flatMap(alternatives).some((value) => isHolding(value, 0));
 }
@@ -59,7 +59,7 @@ function hasEventColumns(table: string, names: readonly string[]): boolean {
   return names.some((name) => kind.test(name)) && names.some((name) => body.test(name));
 }
 
-/** Whether a call spells out a row that holds an event: that one is new, whatever the call is named. One that a relay saves was read before. */
+/** Whether the arguments construct an event row, which is an insert whatever the method's name. A relay saves rows that it has read. */
 export function isNewEvent(table: string, values: readonly Value[]): boolean {
   return values
     .flatMap(alternatives)
@@ -77,7 +77,7 @@ interface Stored {
   readonly sql: string | null;
 }
 
-/** The event that a write stores, by the columns of its row. Whether anybody publishes the rows of that table, is known when all code was run. */
+/** Returns a publish if the write stores an event, judged by its columns. Whether a relay sends the rows is decided after the analysis. */
 export function storedEvent(
   state: InterpreterState,
   frame: Frame,

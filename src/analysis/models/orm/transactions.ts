@@ -26,7 +26,7 @@ import { transactionOfValue } from './request-transactions.js';
 import { flushedAtCommit, flushedAtEnd } from './unit-of-work.js';
 import { pushWrite } from './writes.js';
 
-/** A call that opens, commits or rolls back a transaction, or runs a function in one or behind one. */
+/** Evaluates a call that opens, commits or rolls back a transaction, or runs a callback inside it or after its commit. */
 export function callTransaction(
   state: InterpreterState,
   frame: Frame,
@@ -36,7 +36,7 @@ export function callTransaction(
 ): Value {
   const span = spanOf(frame.file, call.fact);
   const functions = call.args.flatMap(alternatives).filter((arg): arg is FunctionValue => arg.kind === 'function');
-  // `executionPromise.then(tell, ignore)`: the second one runs where there was no commit.
+  // In `executionPromise.then(notify, ignore)`, the second callback runs only if there was no commit.
   const callback = matcher.style === 'after-commit' ? functions[0] : functions.at(-1);
   if (call.batch !== undefined && callback !== undefined) frame.nodes.push(...call.batch);
   const run = (values: readonly Value[]): Value =>
@@ -82,7 +82,7 @@ export function callTransaction(
   if (matcher.style === 'session') return runInSession(state, frame, receiver, call, () => run([receiver]));
   if (matcher.style === 'callback' && matcher.opens === true && callback === undefined)
     return openHandle(state, frame, matcher.handle, receiver, call);
-  const outer = outerOf(matcher, receiver, call);
+  const outer = enclosingTransaction(matcher, receiver, call);
   const site = {
     style: matcher.style === 'callback' ? ('callback' as const) : ('ambient' as const),
     span,
@@ -119,7 +119,7 @@ export function callTransaction(
   return isBatch ? (call.args[0] ?? UNKNOWN) : value;
 }
 
-/** The write of SQL that also opens or ends its transaction. What the call runs afterwards is no part of it. */
+/** Returns the write of SQL that also opens or ends a transaction, without the effects of the call's callbacks. */
 function writesOf(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): readonly Node[] {
   const { matcher, adapter = '' } =
     state.catalog.effect(`${receiver.module}:${receiver.type}`, call.method as string) ?? {};
@@ -133,7 +133,7 @@ function writesOf(state: InterpreterState, frame: Frame, receiver: ExternalValue
     : collect(frame, () => pushWrite(state, frame, matcher, adapter, receiver, alone));
 }
 
-/** `session.withTransaction(async () => { … })`: what names the session takes part. */
+/** Evaluates `session.withTransaction(async () => { … })`. Only calls that pass the session join the transaction. */
 function runInSession(
   state: InterpreterState,
   frame: Frame,
@@ -164,20 +164,20 @@ function runInSession(
   return value;
 }
 
-/** What a call of a handle or a connection does to its transaction; null: nothing, it is a statement like any other. */
+/** Returns whether a call opens, commits or rolls back a transaction, or null for an ordinary statement. */
 export function controlOf(
   matcher: Extract<TransactionMatcher, { style: 'imperative' | 'statement' }>,
   call: Call,
 ): 'open' | 'commit' | 'rollback' | null {
   if (matcher.style === 'statement') {
     const controls = allTexts(call, matcher.sql).map(transactionControl);
-    // `error ? 'ROLLBACK' : 'COMMIT'`: who goes on has committed.
+    // For `error ? 'ROLLBACK' : 'COMMIT'`, assume that the code that follows runs after a commit.
     return controls.find((control) => control === 'commit') ?? controls[0] ?? null;
   }
   return matcher.open === call.method ? 'open' : call.method === matcher.commit ? 'commit' : 'rollback';
 }
 
-/** `const t = await sequelize.transaction()`: it is open until its handle ends it. What is called itself, `begun()`, gives the same one each time. */
+/** Evaluates `const t = await sequelize.transaction()`, open until `t` ends it. A provider, `begun()`, returns the same one on every call. */
 function openHandle(
   state: InterpreterState,
   frame: Frame,
@@ -194,7 +194,7 @@ function openHandle(
   return externalOf(handle, { transaction: { kind: 'runner', transaction } });
 }
 
-/** Whether the project lets every write take part in the transactions of the library. */
+/** Whether the project enables ambient transactions, which every write joins without being passed a handle. */
 function isAmbient(
   state: InterpreterState,
   { on, ambientBy }: Extract<TransactionMatcher, { style: 'callback' }>,
@@ -202,8 +202,8 @@ function isAmbient(
   return ambientBy !== undefined && on.some((type) => isCalledAnywhere(state, `${type}.${ambientBy}`));
 }
 
-/** The transaction that the new one is a savepoint of. */
-function outerOf(matcher: TransactionMatcher, receiver: ExternalValue, call: Call): Transaction | null {
+/** Returns the enclosing transaction if the new one is a savepoint, else null. */
+function enclosingTransaction(matcher: TransactionMatcher, receiver: ExternalValue, call: Call): Transaction | null {
   const joined =
     matcher.style === 'callback' && matcher.joins !== undefined
       ? joinedTransaction(call, matcher.joins)?.transaction

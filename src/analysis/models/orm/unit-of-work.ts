@@ -11,7 +11,7 @@ import {
 import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** What a transaction does whose end flushes: what was read or staged inside, and not written there, is written behind it, wherever it returns. */
+/** Appends the implicit flush, after every return, to a transaction body that reads or stages entities but does not write. */
 export function flushedAtEnd(
   body: readonly Node[],
   isTouched: boolean,
@@ -36,7 +36,7 @@ export function flushedAtEnd(
   ];
 }
 
-/** What a commit does that flushes: what the function has read or staged, and not written, is written before it. */
+/** Returns the implicit flush before a commit, if the function has read or staged entities but not written. */
 export function flushedAtCommit(
   before: readonly Node[],
   { isTouched }: { readonly isTouched?: boolean },
@@ -47,7 +47,7 @@ export function flushedAtCommit(
   return [{ kind: 'write', ...at, awaited: true, ...flushes, target: null, receiver: null, isHandedIn: false }];
 }
 
-/** What an entry does that stages and writes nothing itself: whoever called it flushes behind it, an interceptor or a bus of the project's own. In a project that flushes nowhere, nobody does. */
+/** Appends a possible flush, by an interceptor or the project's bus, to an entry that stages and publishes but never writes. Skipped if the project never flushes. */
 export function flushedBehind(state: InterpreterState, nodes: readonly Node[]): readonly Node[] {
   const kinds = kindsIn(nodes);
   if (!FLUSHES.some((name) => isCalledAnywhere(state, name))) return nodes;

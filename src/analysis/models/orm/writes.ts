@@ -38,7 +38,7 @@ const INSERT = /^\s*insert\b/i;
 const TAKES_OUT = /\bdelete\s+from\b[^]*\breturning\b/i;
 const FOUND_AND_DELETED = /^find(?:One|ById)?And(?:Delete|Remove)$/;
 
-/** A call that an adapter knows as a write or a read; gives what the call yields. */
+/** Records a call that an adapter lists as a write or a read, and returns the call's value. */
 export function pushWrite(
   state: InterpreterState,
   frame: Frame,
@@ -53,7 +53,7 @@ export function pushWrite(
       noteUnknownSql(frame, call);
     const { transaction } = transactionOfCall(state, matcher, receiver, call);
     const found = foundValue(state, frame, { matcher, receiver, call, transaction }) ?? UNKNOWN;
-    runDone(state, frame, receiver, call, found);
+    runCompletionCallback(state, frame, receiver, call, found);
     return found;
   }
   if (matcher.isTag === true && !call.fact.tagged) return UNKNOWN;
@@ -78,7 +78,7 @@ export function pushWrite(
       });
     if (sql === null) {
       frame.reads = true;
-      runDone(state, frame, receiver, call, UNKNOWN);
+      runCompletionCallback(state, frame, receiver, call, UNKNOWN);
       return rowsValue(matcher, statements[0] === undefined ? null : language.targetOf(statements[0]));
     }
   }
@@ -123,7 +123,7 @@ export function pushWrite(
   const event = storedEvent(state, frame, { write: known, receiver: carried, call, sql });
   const write: WriteEffect = event === undefined ? known : { ...known, event };
   const written = writtenValue(state, frame, { matcher, receiver: carried, call, write });
-  const done = collect(frame, () => runDone(state, frame, carried, call, written, failureOf(write)));
+  const done = collect(frame, () => runCompletionCallback(state, frame, carried, call, written, failureOf(write)));
   pushAwaited(
     frame,
     call.fact,
@@ -132,7 +132,7 @@ export function pushWrite(
   return written;
 }
 
-/** Whether a list of stages has one of these. */
+/** Whether the aggregation pipeline in the first argument contains one of `stages`. */
 function hasStage(call: Call, stages: readonly string[]): boolean {
   return stagesOf(call).some((item) => item.kind === 'object' && stages.some((stage) => item.fields.has(stage)));
 }
@@ -143,7 +143,7 @@ function stagesOf({ args: [list] }: Call): readonly Value[] {
     : alternatives(list).flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : [each]));
 }
 
-/** What was found or written, in the transaction that it was found or written in; where the call builds a query, that; null: it gives no rows. */
+/** Returns the rows read or written, bound to their transaction, or the query that the call builds. Null if it returns no rows. */
 function foundValue(
   state: InterpreterState,
   frame: Frame,
@@ -173,7 +173,7 @@ function foundValue(
   return query === null ? found : { ...query, transaction, row: found };
 }
 
-/** The transaction that a call names, or else that of what it is called on. */
+/** Returns the transaction passed to a call, or else the receiver's. */
 function transactionOfCall(
   state: InterpreterState,
   { joins }: WriteMatcher,
@@ -184,13 +184,13 @@ function transactionOfCall(
   return joined ?? { transaction: transactionOfValue(state, receiver), isHandedIn: receiver.isUncertain };
 }
 
-/** Every SQL that a call may run. */
+/** Returns every SQL string that a call may run. */
 function sqlOf(where: NonNullable<WriteMatcher['sql']>, receiver: ExternalValue, call: Call): readonly string[] {
   if (where === 'receiver') return receiver.sql ?? [];
   return allTexts(call, Array.isArray(where) ? where : [where]);
 }
 
-/** What a query gives: rows of a table. */
+/** Returns the abstract value of a query's result: rows of a table, in the driver's shape. */
 function rowsValue(
   { rows }: WriteMatcher,
   table: string | null,
@@ -204,13 +204,13 @@ function rowsValue(
     : { kind: 'object', fields: new Map([[rows.property, list]]), id: `rows:${table ?? ''}` };
 }
 
-/** What the callback of a write is given first: where it is there, nothing was written. */
+/** Returns the `error` argument of a write's callback. Where it is truthy, the write failed. */
 export function failureOf(write: WriteEffect): Value {
   return { kind: 'written', write, of: UNKNOWN, isError: true };
 }
 
-/** Runs the callback of a call, `(error, result) => …`, which is told when it is done. */
-function runDone(
+/** Runs a call's completion callback, `(error, result) => …`. */
+function runCompletionCallback(
   state: InterpreterState,
   frame: Frame,
   receiver: ExternalValue,
@@ -236,7 +236,7 @@ function targetOf(state: InterpreterState, value: Value): string | null {
   return first.kind === 'external' ? first.target : null;
 }
 
-/** `save(order)` gives the order back; a call of a builder gives the query, which is executed when it is waited for. */
+/** Returns a write's result: the entity for `save(order)`, or for a builder the query, which runs when awaited. */
 function writtenValue(
   state: InterpreterState,
   frame: Frame,
@@ -270,7 +270,7 @@ export function nameOfTarget(state: InterpreterState, value: Value | undefined):
   return value?.kind === 'string' ? value.value : null;
 }
 
-/** The name of a table of which nothing else is known: its schema is a package of its own, say. */
+/** Uses the identifier as the table's name if its value is unknown, as when the schema is in another package. */
 function nameOfUnknown({
   fact: {
     args: [written],
@@ -280,7 +280,7 @@ function nameOfUnknown({
   return written?.kind === 'name' && value?.kind === 'unknown' ? written.name : null;
 }
 
-/** The receiver with what the call tells: the entity or table, and the transaction that it takes part in. */
+/** Returns the receiver, updated with the entity or table and the transaction that the call specifies. */
 export function carriedBy(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue {
   const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
   const method = call.method as string;
@@ -302,14 +302,14 @@ export function carriedBy(state: InterpreterState, receiver: ExternalValue, call
   };
 }
 
-/** What says that a call of something unknown writes: the names of its package, or else, `isPerhaps`, the call itself. */
+/** Why an unknown call counts as a write: names in its package or, with `isPerhaps`, only the call itself. */
 interface Guess {
   readonly orm: string;
   readonly isPerhaps: boolean;
   readonly target?: string | null;
 }
 
-/** A call of a wrapper that is a write: the configuration names it, or something else says so. */
+/** Records a wrapper call as a write, because the configuration lists it or a heuristic guesses so. */
 export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?: Guess): void {
   const joined = guess === undefined ? null : (joinedTransaction(call, 'transaction') ?? joinedTransaction(call, null));
   frame.nodes.push({
@@ -328,7 +328,7 @@ export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?:
   });
 }
 
-/** `db.hold.update(…)` changes holds, `db.update(holds)` and `db.from('holds').where(…).update(…)` as well. */
+/** Guesses the table from the syntax: `db.hold.update(…)`, `db.update(holds)` or `db.from('holds').where(…).update(…)`. */
 function tableByName({ receiver, fact }: Call): string | null {
   for (let part = receiver; part?.kind === 'call' && part.callee.kind === 'member'; part = part.callee.object) {
     const [table] = part.args;

@@ -40,19 +40,19 @@ export const concreteClassesOf = oncePerObject(({ files }: Program): readonly Cl
 
 const ancestries = oncePerObject((_program: Program) => new Map<ClassFact, ReadonlyMap<string, Ancestor>>());
 
-/** Returns a class and all that is above it, by name, nearest first. */
+/** Returns a class and its base classes, traits and interfaces, by name, nearest first. */
 export function ancestorsOf({ program }: InterpreterState, ref: ClassRef): ReadonlyMap<string, Ancestor> {
   const fact = program.classFact(ref);
   return getOrMake(ancestries(program), fact, () => {
     const found = new Map<string, Ancestor>();
     const declaration = { file: ref.file, attributes: fact.decorators, constants: fact.fields };
     found.set(fact.qualifiedName ?? '', { name: fact.qualifiedName ?? '', declaration });
-    for (const name of namesAbove(fact)) addAncestors(program, found, { file: ref.file, name });
+    for (const name of parentNames(fact)) addAncestors(program, found, { file: ref.file, name });
     return found;
   });
 }
 
-/** The same for a class or interface that is known by its name. */
+/** Like `ancestorsOf`, for a class or interface given by name. */
 export function ancestorsByName(
   { program }: InterpreterState,
   file: string,
@@ -63,7 +63,7 @@ export function ancestorsByName(
   return found;
 }
 
-function namesAbove({ base, traits = [], interfaces }: ClassFact): readonly string[] {
+function parentNames({ base, traits = [], interfaces }: ClassFact): readonly string[] {
   const classes = [base, ...traits].flatMap((each) => (each?.kind === 'name' ? each.name : []));
   return [...classes, ...interfaces.map(({ name }) => name)];
 }
@@ -86,7 +86,7 @@ function addAncestors(
     name,
     declaration: { file: symbol.file, attributes, constants: cls?.fields ?? port?.constants ?? [] },
   });
-  const above = cls === undefined ? (port?.bases ?? []).map((base) => base.name) : namesAbove(cls);
+  const above = cls === undefined ? (port?.bases ?? []).map((base) => base.name) : parentNames(cls);
   for (const each of above) addAncestors(program, found, { file: symbol.file, name: each });
 }
 

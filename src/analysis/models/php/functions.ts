@@ -12,7 +12,7 @@ const SAME_ITEMS =
 const ONE_ITEM = /^(?:array_(?:shift|pop|first|last|find)|reset|end|current|next)\(\)$/;
 const SAME_TEXT = /^(?:trim|ltrim|rtrim|strtr)\(\)$/;
 
-/** Returns what the lists among some values hold. */
+/** Returns the elements of all PHP arrays among the values. */
 export function itemsAmong(values: readonly Value[]): Value[] {
   return values.flatMap(alternatives).flatMap((each) => {
     if (each.kind === 'object') return [...each.fields.values()];
@@ -35,7 +35,7 @@ export function callFunction(state: InterpreterState, frame: Frame, name: string
   return SAME_ITEMS.test(name) ? { kind: 'array', items: itemsAmong(call.args) } : UNKNOWN;
 }
 
-/** A call that no model knows: it may throw, and may run the closures that it is given, with the items of a list beside them. */
+/** Evaluates an unmodelled call. It may throw, and may call its closure arguments with the items of its array arguments. */
 export function callLibrary(state: InterpreterState, frame: Frame, call: Call, list: Value = UNKNOWN): Value {
   pushRisk(state, frame, call);
   const closures = call.args.flatMap(alternatives).filter(({ kind }) => kind === 'function' || kind === 'method');

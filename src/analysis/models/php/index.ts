@@ -15,7 +15,7 @@ import { decideTypeGuards } from './type-guards.js';
 export const phpModel: Model = {
   specialForm,
   decideTests: decideTypeGuards,
-  widen: (_state, args) => args.map((arg) => (isTelling(arg) ? arg : UNKNOWN)),
+  widen: (_state, args) => args.map((arg) => (affectsSummary(arg) ? arg : UNKNOWN)),
   instance: (_state, instance) => ({ ...instance, isExact: true }),
   construction: (_state, _frame, { kind, callee, args }) => {
     if (kind !== 'library' || callee.kind !== 'symbol') return null;
@@ -34,18 +34,18 @@ export const phpModel: Model = {
   },
 };
 
-/** Whether an argument can decide what a function does. Sentences, and arrays of plain data, only multiply the contexts. */
-function isTelling(value: Value, depth = 0): boolean {
+/** Whether an argument can affect a function's summary. Prose and arrays of plain data only multiply the calling contexts. */
+function affectsSummary(value: Value, depth = 0): boolean {
   switch (value.kind) {
     case 'string':
       return mayBeStatement(value) || (depth === 0 && /^[\w.:\\-]+$/.test(value.value));
     case 'template':
       return mayBeStatement(value);
     case 'union':
-      return value.of.some((each) => isTelling(each, depth));
+      return value.of.some((each) => affectsSummary(each, depth));
     case 'array':
     case 'object':
-      return depth < 2 && itemsAmong([value]).some((each) => isTelling(each, depth + 1));
+      return depth < 2 && itemsAmong([value]).some((each) => affectsSummary(each, depth + 1));
     case 'symbol':
       return depth === 0;
     default:
@@ -53,7 +53,7 @@ function isTelling(value: Value, depth = 0): boolean {
   }
 }
 
-/** A list with methods is one of Doctrine's collections. */
+/** Evaluates a method call on a list, which must be a Doctrine collection. */
 function callCollection(
   state: InterpreterState,
   frame: Frame,
@@ -99,7 +99,7 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
   }
 }
 
-/** A declared type may also allow null and subclasses. An object whose `new` was seen is neither. */
+/** Evaluates `instanceof`. A declared type may allow null and subclasses; an object whose `new` was seen has an exact class. */
 function isInstanceOf(
   state: InterpreterState,
   value: Value,

@@ -48,7 +48,7 @@ const guardsIn = oncePerObject(({ body }: FunctionFact): readonly Guard[] => {
   return guards;
 });
 
-/** Decides a method's tests for the type of a parameter, where the call passes a literal or leaves the default. */
+/** Evaluates type guards such as `is_array($x)` on parameters for which the call passes a literal or uses the default. */
 export function decideTypeGuards(state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call): Options | null {
   const fact = state.program.functionFact(fn.file, fn.id);
   const { callee, args, argumentNames } = call.fact;

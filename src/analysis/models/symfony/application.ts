@@ -17,7 +17,7 @@ export interface SymfonyProject {
   readonly mappedClasses: ReadonlySet<string>;
   /** Returns why a file was not read completely. */
   readonly gapOfFile: (file: string) => Gap | undefined;
-  /** The same for a class that PSR-4 places in such a file. */
+  /** Like `gapOfFile`, for the file in which PSR-4 places a class. */
   readonly gapOfClass: (name: string) => Gap | undefined;
 }
 

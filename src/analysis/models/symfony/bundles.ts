@@ -41,7 +41,7 @@ export function findFlushAround(
   );
 }
 
-/** A trait or a base class is of the types of the classes that use it. */
+/** Whether the class, or a class that extends it or uses it as a trait, has an ancestor that matches `types`. */
 function isOfType(state: InterpreterState, ref: ClassRef, types: RegExp): boolean {
   const name = nameOf(state, ref);
   return [ref, ...concreteClassesOf(state.program)].some((each) => {
@@ -71,7 +71,7 @@ export function callBundle(state: InterpreterState, frame: Frame, receiver: Exte
       ? toStaged(state, frame, call.fact, { operation: 'persist', entity })
       : { ...toWrite(siteOf(frame, call), 'flush', entity), ...(write.isPerhaps === true && { isPerhaps: true }) },
   );
-  // Those that return anything but a response return what they saved.
+  // Bundle methods that do not return a response return the saved entity.
   return call.args.find((arg) => entityNameOf(state, arg) !== null) ?? UNKNOWN;
 }
 

@@ -96,7 +96,7 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
   }
 }
 
-/** A controller's action is autowired like a constructor. */
+/** Returns the bus injected into a controller action's parameter. Actions are autowired like constructors. */
 function busOfAction(state: InterpreterState, frame: Frame, { receiver }: Call): string | null {
   const parameter = state.program
     .functionAt(frame.home.span)
@@ -142,7 +142,7 @@ export function callUntyped(
   return null;
 }
 
-/** Only a bus takes a message that is routed to a transport. Anything else is an event. */
+/** Evaluates `dispatch` on an untyped receiver: as a bus if the message is routed to a transport, else as an event dispatcher. */
 function dispatchUntyped(state: InterpreterState, frame: Frame, call: Call): Value {
   const { messenger } = settingsOf(state, frame.file);
   const classes = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN);

@@ -29,13 +29,13 @@ const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
   [/^old_sound_rabbit_mq\.\w+_producer$/, 'amqplib-producer'],
 ];
 
-/** Who asks for a service. A decorator gets the service inside it. */
+/** The class into which a service is injected. A decorator receives the service that it decorates. */
 interface Asker {
   readonly file: string;
   readonly className?: string;
 }
 
-/** Returns what the container gives for an id. Unknown if the configuration says nothing that the type does not. */
+/** Returns the service for an id, or unknown if the configuration adds nothing to the declared type. */
 export function serviceValue(state: InterpreterState, asker: Asker, id: string, seen: readonly string[] = []): Value {
   const settings = settingsOf(state, asker.file);
   if (seen.includes(id)) return UNKNOWN;

@@ -41,7 +41,7 @@ export function deliver(
   return nodes.map((node) => (node.kind === 'call' ? { ...node, bus } : node));
 }
 
-/** Adds one of several lists of effects. */
+/** Adds a choice between alternative lists of effects. */
 export function pushOneOf(frame: Frame, arms: readonly (readonly Node[])[]): void {
   const distinct = [...arms.filter((arm) => arm.length > 0), ...(arms.some((arm) => arm.length === 0) ? [[]] : [])];
   frame.nodes.push(...(distinct.length > 1 ? [{ kind: 'choice', arms: distinct } as const] : (distinct[0] ?? [])));

@@ -19,12 +19,12 @@ export function outcomeOf(nodes: readonly Node[]): Outcome {
   return sends.every(({ transport }) => transport === 'unknown') ? 'untyped' : 'sent';
 }
 
-/** Notes what became of a message in one run of a dispatch. */
+/** Records the outcome of a dispatch in one calling context. */
 export function noteDispatch(state: InterpreterState, { file }: Frame, { fact }: Call, outcome: Outcome): void {
   getOrMake(noted(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
 }
 
-/** Returns every dispatch on a bus of Messenger, those that no run has reached included. */
+/** Returns every Messenger dispatch, including those that the interpreter never reached. */
 export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
   const toSeen = (file: string, fact: CallFact, outcome: Outcome): SeenDispatch => ({
     span: spanOf(file, fact),
@@ -32,7 +32,7 @@ export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
     bus: 'messenger',
     outcome,
   });
-  // A wrapper is also run by itself, with a message that is not known: what its callers pass counts first.
+  // A wrapper is also analysed as an entry, with an unknown message, so outcomes from its callers take priority.
   const run = [...noted(state)].map(([fact, { file, outcomes }]) =>
     toSeen(file, fact, outcomes.has('sent') ? 'sent' : outcomes.has('handled') ? 'handled' : 'untyped'),
   );

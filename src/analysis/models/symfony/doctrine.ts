@@ -61,7 +61,7 @@ export function callEntityManager(
   }
 }
 
-/** A flush writes whatever has changed. What the function changed last says best what that is. */
+/** Returns the entity that the function changed last, as the best guess at what a flush writes. */
 function lastStagedEntity(nodes: readonly Node[]): string | null {
   const last = nodes.findLast((node) => touchesEntities([node]));
   if (last?.kind === 'staged') return last.write?.target ?? null;

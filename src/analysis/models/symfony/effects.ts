@@ -60,7 +60,7 @@ export const NO_ROUTE = {
   queue: null,
 } as const;
 
-/** Returns a call that may write or publish, for all that is known. */
+/** Returns the effect of a call that may write or publish, where the analysis cannot tell. */
 export function toDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], gap?: Gap): DoubtEffect {
   return { kind: 'doubt', ...siteOf(frame, call), may, isTold: false, text: `${call.method ?? 'call'}(…)`, gap };
 }

@@ -30,7 +30,7 @@ export function entityNameOf(state: InterpreterState, value: Value): string | nu
   return null;
 }
 
-/** The methods of the project's entities. Null if there may be others: a package has the entities, or a part of one. */
+/** The method names of all entities. Null if the set may be incomplete, as when a package defines an entity or part of one. */
 const entityMethodsOf = oncePerObject((state: InterpreterState): ReadonlySet<string> | null => {
   const entities = concreteClassesOf(state.program).filter((ref) => entityNameOf(state, instanceOf(ref)) !== null);
   const classes = entities

@@ -119,7 +119,7 @@ export function runsAtEnd(state: InterpreterState, { file, id }: FunctionValue):
   );
 }
 
-/** Whether such a listener publishes in a loop, and what fills the loop's list was not found. */
+/** Whether an end-of-request listener publishes in a loop over a list, and the code that fills the list was not found. */
 function drainsUnseenList(state: InterpreterState, value: FunctionValue, nodes: readonly Node[]): boolean {
   const isFollowed = [...busState(state).tellers.values()].some(
     (each) => each.value.file === value.file && each.value.id === value.id,
@@ -156,7 +156,7 @@ function withUnseenFlush(nodes: readonly Node[]): readonly Node[] {
   ];
 }
 
-/** A worker hands a message to the bus on which it was dispatched. */
+/** Returns the buses on which a handler runs. A worker passes a message to the bus on which it was dispatched. */
 function busesOf(state: InterpreterState, handler: Listener): readonly string[] {
   const { bus } = handler.attributes;
   if (bus !== undefined) return [bus];

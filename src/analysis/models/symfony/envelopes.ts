@@ -10,7 +10,7 @@ import {
 import { itemsAmong } from '../php/functions.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 
-/** A message with what its stamps say. */
+/** A Messenger message and the settings from its stamps. */
 export interface Envelope {
   readonly message: Value;
   /** `TransportNamesStamp`: these transports instead of the routing. Null stands for a name that is not known. */

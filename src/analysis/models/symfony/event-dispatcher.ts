@@ -64,7 +64,7 @@ export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call)
   return event;
 }
 
-/** A closure that is added for the end of the request runs after all of its writes. Null: it is another listener. */
+/** Evaluates `addListener` for an end-of-request closure, which runs after all writes. Returns null for other listeners. */
 export function addListener(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [name = UNKNOWN, listener] = call.args;
   const names = eventNamesOf(state, frame, call.fact.args[0], name);
@@ -77,7 +77,7 @@ export function addListener(state: InterpreterState, frame: Frame, call: Call): 
   return UNKNOWN;
 }
 
-/** A listener that asks for a class of the project takes no event of another class. */
+/** Whether a listener may accept the event. One whose parameter is a project class accepts no other class. */
 function mayTake(state: InterpreterState, { value }: Listener, classes: readonly MessageClass[]): boolean {
   const type = state.program.functionFact(value.file, value.id).parameters[0]?.type;
   if (classes.length === 0 || type?.kind !== 'reference' || findClass(state, value.file, type.name) === null)

@@ -6,10 +6,10 @@ import { constantText } from '../php/classes.js';
 
 /** Stands for a part of a name that is not known. */
 export const HOLE = '${}';
-/** A name that may be more texts than this counts as not known. */
-const MOST_NAMES = 24;
+/** A name with more possible strings than this counts as unknown. */
+const MAX_NAMES = 24;
 
-/** Returns the texts that an event's name may be. `value` is what the expression was evaluated to. */
+/** Returns the possible strings of an event name. `value` is the abstract value of `e`. */
 export function eventNamesOf(
   state: InterpreterState,
   frame: Frame,
@@ -50,7 +50,7 @@ function writtenNames(state: InterpreterState, frame: Frame, e: Expression): rea
     return e.parts.reduce<readonly string[]>(
       (starts, part) => {
         const texts = writtenNames(state, frame, part);
-        const ends = starts.length * texts.length > MOST_NAMES ? [HOLE] : texts;
+        const ends = starts.length * texts.length > MAX_NAMES ? [HOLE] : texts;
         return starts.flatMap((start) => ends.map((end) => start + end));
       },
       [''],

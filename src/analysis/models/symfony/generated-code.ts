@@ -16,7 +16,7 @@ import { siteOf, toTransaction } from './effects.js';
 import { openEnvelopes, wrap } from './envelopes.js';
 import { messageClassesOf } from './routing.js';
 
-/** The protection of each call of `quiet`, by where it begins. The call of a scope on its result begins there too. */
+/** The protection of each `quiet()` call, by start position, which a chained call such as `->dualPublish(…)` shares. */
 const protectionsOf = modelState(() => new Map<string, Protection>());
 
 function startOf(frame: Frame, call: Call): string {

@@ -108,7 +108,7 @@ const TYPES = {
 
 export type LibraryType = keyof typeof TYPES;
 
-/** Returns what a class of a library is to the model. */
+/** Returns the modelled type of a library class, or null. */
 export const libraryTypeOf = oncePerText(
   (name): LibraryType | null =>
     (Object.keys(TYPES) as LibraryType[]).find((type) => (TYPES[type] as readonly string[]).includes(name)) ?? null,

@@ -87,7 +87,7 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   return isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
 }
 
-/** Returns what the stamps of `getDefaultStamps()` say. Those of the dispatch come first. */
+/** Returns the envelope from `getDefaultStamps()`. Stamps passed to `dispatch` take priority. */
 function defaultsOf({ state, frame, call }: Dispatch, { value, ancestors }: MessageClass): Envelope | undefined {
   if (!ancestors.has(DEFAULT_STAMPS_PROVIDER)) return undefined;
   return openEnvelopes(wrap(value, [answerOf(state, frame, value, ['getDefaultStamps', call])]))[0];
@@ -102,7 +102,7 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
       settings,
       envelope.transports ?? defaultsOf(dispatch, each)?.transports ?? transportsOf(state, settings.messenger, each),
     );
-  // The classes that a declared type merely allows make one publish together.
+  // Classes guessed from a declared type share one publish per destination.
   const groups = groupBy(classes, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
   return [...groups.values()].map((group) =>
     destinationsFor(group[0] as MessageClass).flatMap((destination) =>
@@ -111,13 +111,13 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
   );
 }
 
-/** Beyond so many, a declared type such as `Command` says nothing about which handler runs. */
-const MOST_GUESSES = 4;
+/** With more candidate classes than this, a declared type such as `Command` does not tell which handler runs. */
+const MAX_GUESSES = 4;
 
 function handleOneOf(dispatch: Dispatch, classes: readonly MessageClass[]): readonly Node[] {
   const { state, frame, call, settings, bus } = dispatch;
   return collect(frame, () => {
-    if (classes.length <= MOST_GUESSES)
+    if (classes.length <= MAX_GUESSES)
       return pushOneOf(
         frame,
         classes.map((each) => handle(dispatch, each)),
@@ -212,7 +212,7 @@ export function sendToTransport(state: InterpreterState, frame: Frame, name: str
 interface LibrarySend {
   readonly library: string;
   readonly bus: string;
-  /** It dispatches some of these. */
+  /** The message classes that the library may dispatch. */
   readonly classes: readonly MessageClass[];
 }
 
