@@ -7,14 +7,14 @@ import type { ClassRef } from '../symbols/program.js';
 import { methodOf } from './members.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** What a function says with what it returns: which of its fields and methods are true, under their names, and whether the whole is, under none. */
+/** The known truthiness of a returned value: of each field or method by name, and of the value itself under `''`. */
 export type Outcome = ReadonlyMap<string, boolean>;
 
 const WHOLE = '';
 /** How deep functions that make results may call each other. */
 const DEEPEST = 3;
 
-/** What an expression that is returned says: `{ isError: true }`, `failure(error)`, `new Result(false, error)`, `err(error)` of a package. Null: nothing. */
+/** Returns the outcome of a returned expression, or null if unknown: `{ isError: true }`, `failure(error)`, `new Result(false, error)`, a package's `err(error)`. */
 export function outcomeOf(state: InterpreterState, file: string, e: Expression, depth = 0): Outcome | null {
   switch (e.kind) {
     case 'await':
@@ -68,7 +68,7 @@ function ofPackage(name: string): Outcome | null {
   ]);
 }
 
-/** What a function says whichever way it ends. */
+/** Returns the part of the outcome on which all of a function's `return` values agree. */
 function ofFunction(state: InterpreterState, file: string, { body }: FunctionFact, depth: number): Outcome | null {
   const all = allSteps(body).flatMap((step) =>
     step.kind === 'return' && step.value !== null ? [outcomeOf(state, file, step.value, depth + 1)] : [],
@@ -78,7 +78,7 @@ function ofFunction(state: InterpreterState, file: string, { body }: FunctionFac
   return new Map([...first].filter(([name, is]) => rest.every((other) => other?.get(name) === is)));
 }
 
-/** What the constructor of a class is given, and keeps, and methods that always say the same. */
+/** Returns the outcome of `new C(…)`: boolean fields, stored constructor arguments, and methods with a constant result. */
 function ofClass(state: InterpreterState, ref: ClassRef, args: readonly Expression[]): Outcome {
   const cls = state.program.classFact(ref);
   const outcome = new Map([
@@ -119,11 +119,11 @@ function saidOf(e: Expression, known: (e: Expression) => boolean | undefined): b
   return is === undefined ? undefined : !is;
 }
 
-/** A test that asks what a call said: `await save(order)`, `result.isError`, `!result.ok`, `result.isErr()`, `!isSaved`. */
+/** A condition on a call's result: `await save(order)`, `result.isError`, `!result.ok`, `result.isErr()`, `!isSaved`. */
 export interface Question {
   readonly call: CallNode;
   readonly name: string;
-  /** What it said when the test is true. */
+  /** The truthiness of `name` when the condition holds. */
   readonly is: boolean;
 }
 
@@ -152,7 +152,7 @@ export function questionIn(state: InterpreterState, frame: Frame, test: Expressi
   return call === null ? null : { call, name: asked.kind === 'member' ? asked.name : WHOLE, is: true };
 }
 
-/** What a call of the project's own did, where it was waited for. */
+/** Returns the call node of an expression, if it is an awaited call of a project function. */
 export function callAt(nodes: readonly Node[], { start, end }: Expression): CallNode | null {
   const found = nodes.findLast((node) => node.kind === 'call' && node.span.start === start && node.span.end === end);
   return found?.kind === 'call' ? found : null;

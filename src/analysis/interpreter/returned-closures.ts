@@ -2,7 +2,7 @@ import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps } from '../../ir/visit.js';
 
-/** The closures that a function gives to whoever calls it, which run later: `return { place, cancel }`, `return async (id) => …`. */
+/** Returns the ids of the closures that a function returns, which run later: `return { place, cancel }`, `return async (id) => …`. */
 export const givenBack = oncePerObject(closuresIn);
 
 function closuresIn({ body }: FunctionFact): ReadonlySet<number> {

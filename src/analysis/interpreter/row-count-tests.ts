@@ -4,20 +4,20 @@ import { nameValue } from './evaluate.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collectValue } from './steps.js';
 
-/** Operators that ask whether there is something, and which answer means that there is. */
+/** Presence operators, each with its result when the operand is present. */
 export const SENSES: ReadonlyMap<string, boolean> = new Map([
   ['!', false],
   ['absent', false],
   ['present', true],
 ]);
 
-/** A write, and when a test says that nothing was written. */
+/** A write, and the branch of a condition in which it changed nothing. */
 interface EmptyWrite {
   readonly write: WriteEffect;
   readonly whenTrue: boolean;
 }
 
-/** A test that asks whether a write changed any row, and which arm runs when it did not: `!result.affected`, `result.rowCount === 0`, `!updated`, `updated === null`; or whether it failed: `if (error) …` in its callback. */
+/** Recognizes a test for a write that changed no row (`!result.affected`, `result.rowCount === 0`, `!updated`, `updated === null`) or failed (`if (error)` in its callback). */
 export function emptyWrite(state: InterpreterState, frame: Frame, test: Expression): EmptyWrite | null {
   let isError = false;
   const writeOf = (e: Expression): WriteEffect | null => {
@@ -40,7 +40,7 @@ export function emptyWrite(state: InterpreterState, frame: Frame, test: Expressi
   return right.value === 1 && test.operator === '<' ? { write, whenTrue: true } : null;
 }
 
-/** What an arm of such a test does, which runs where that is true or false. */
+/** Prepends an `unwritten` node to the branch in which the write changed nothing. */
 export function withoutWrite(empty: EmptyWrite | null, arm: readonly Node[], isTrue: boolean): readonly Node[] {
   return empty?.whenTrue === isTrue ? [{ kind: 'unwritten', write: empty.write }, ...arm] : arm;
 }

@@ -2,7 +2,7 @@ import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { allSteps, boundNames, visitSteps } from '../../ir/visit.js';
 
-/** Variables of a function that another one inside it sets, `let found; await walk({ map: (name) => { found = name; } })`: whether and when that runs, only its caller knows. */
+/** Returns the variables that closures assign: `let found; walk((name) => { found = name; })`. Only the closure's caller knows whether and when it runs. */
 export const setByClosures = oncePerObject(
   (facts: FileFacts): ReadonlySet<string> =>
     new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact)))),

@@ -52,7 +52,7 @@ export function staticMember(state: InterpreterState, ref: ClassRef, name: strin
   return className === null ? UNKNOWN : { kind: 'string', value: className };
 }
 
-/** What a static begins with. It is made once: what is put into a list, a map or an object later on stays there. */
+/** Returns a static field's initial value. It is evaluated once, so later additions to a list, map or object persist. */
 function initialValue(
   state: InterpreterState,
   ref: ClassRef,
@@ -72,7 +72,7 @@ function initialValue(
   return lookAt(state.lists, state.fields.get(key) ?? UNKNOWN);
 }
 
-/** What functions put into a static of a class: `Hub.instance = new Hub()`, also as `this.instance` in a static method. */
+/** Returns the values that functions assign to a static field: `Hub.instance = new Hub()`, or `this.instance = …` in a static method. */
 function staticGivenLater(state: InterpreterState, ref: ClassRef, name: string): Value {
   const key = staticKey(ref, name);
   if (!state.variables.has(key)) {
@@ -83,7 +83,7 @@ function staticGivenLater(state: InterpreterState, ref: ClassRef, name: string):
   return state.assigned.get(key) ?? UNKNOWN;
 }
 
-/** How a static of a class is written where it is assigned. */
+/** Returns the assignment targets that name a static field: `Hub.instance` and `this.instance`. */
 function targetsOf(state: InterpreterState, ref: ClassRef, name: string): readonly string[] {
   const className = state.program.classFact(ref).name;
   return className === null ? [] : [`${className}.${name}`, `this.${name}`];

@@ -86,7 +86,7 @@ function runStep(state: InterpreterState, frame: Frame, step: Step): void {
   }
 }
 
-/** What a `return` says of how the function went. */
+/** Returns the outcome that a `return` reports, or the call whose result it forwards. */
 function saying(
   state: InterpreterState,
   frame: Frame,
@@ -156,7 +156,7 @@ function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind
     );
 }
 
-/** The arms of a test that asks how a call went, each for the ways that it can have gone there. */
+/** Tags each branch of a condition on a call's result with the result that selects it. */
 function answered(
   question: Question | null,
   then: readonly Node[],
@@ -170,13 +170,13 @@ function answered(
   ];
 }
 
-/** `this.transaction`, or what asks whether it is there: another method may have put it there, or not yet. */
+/** True for `this.transaction` or a unary test of it. Another method may or may not have assigned the field yet. */
 function isOfThis(test: Expression): boolean {
   if (test.kind === 'other' && test.parts.length === 1) return isOfThis(test.parts[0] as Expression);
   return test.kind === 'member' && test.object.kind === 'this';
 }
 
-/** Whether a function goes no further, and gives nothing: `if (this.transaction) throw new Error('It is open.')`. */
+/** Whether a statement throws or returns no value: `if (this.transaction) throw new Error('It is open.')`. */
 function refuses(step: Step | undefined): boolean {
   return (
     step?.kind === 'throw' ||
@@ -193,7 +193,7 @@ export function collectValue(state: InterpreterState, frame: Frame, e: Expressio
   return value;
 }
 
-/** Truth of a test, when it asks just whether a parameter was given; null when it can go either way. */
+/** Evaluates a condition, such as whether an argument was passed. Returns null if either branch may run. */
 function testTruth(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   const given = evaluate(state, frame, test);
   if (given === NOTHING || given === THERE) return given === THERE;
@@ -229,7 +229,7 @@ function testTruth(state: InterpreterState, frame: Frame, test: Expression): boo
   return truth === null ? null : truth === sense;
 }
 
-/** A type of a package that has nothing to call, or that of what is stored: `User` of a generated client. There may be none. */
+/** Whether a library value is plain data or an entity, such as `User` of a generated client. Such a value may be absent. */
 function isEntity(state: InterpreterState, { module, type, transaction }: ExternalValue): boolean {
   const shape = state.catalog.type(`${module}:${type}`);
   return transaction.kind === 'none' && (shape === undefined || shape.isEntity === true);
@@ -269,7 +269,7 @@ function runHandler(state: InterpreterState, frame: Frame, steps: readonly Step[
   return nodes;
 }
 
-/** The effects of some work, apart from the frame's own list. */
+/** Runs `work` and returns its effects without adding them to the frame. */
 export function collect(frame: Frame, work: () => void): Node[] {
   const outer = frame.nodes;
   const inner: Node[] = [];

@@ -28,9 +28,9 @@ export interface Run {
   readonly args: readonly Value[];
   readonly options?: Scope['options'];
   readonly home: FunctionRef;
-  /** Nobody in the project calls it: parameters have what their types promise, or are missing. */
+  /** The function has no caller in the project: parameters get the values of their declared types, or are missing. */
   readonly isEntry?: boolean;
-  /** A library runs the closure in place: it is part of its home. */
+  /** A library calls the closure in place, so it counts as part of `home`. */
   readonly isInline?: boolean;
 }
 
@@ -45,7 +45,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
     `${numberOf(fact)}${value.isBare === true ? '-' : ''}(${selfKey};${argKeys.join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
   );
   const scopes = scopesIn([value, ...args]);
-  // Closures do the same as long as what they see does not change; the next entry makes others.
+  // A closure's summary is valid until a captured variable changes. The next entry creates new closures.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
   const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
   const known = recall(state, memory, shared);
@@ -54,7 +54,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   if (known !== undefined) return known;
   // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
-  // What is given a closure that calls it again ends there; what calls itself with another closure each time would go on for ever.
+  // Recursion through a callback ends at the repeated call. A function that passes itself a new closure each time would never repeat.
   const given =
     state.caller !== null && isWithin(state, state.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
   const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run, fact, { selfKey, argKeys })}~${seen}`];
@@ -107,7 +107,7 @@ function runIsolated(state: InterpreterState, run: Run, fact: FunctionFact): Sum
   }
 }
 
-/** What a function says that it gives. That may be what it gives itself: `get oars(): Shed['oars']`. */
+/** Returns the value of the declared return type, which may refer to itself: `get oars(): Shed['oars']`. */
 function promisedBy(state: InterpreterState, file: string, { id, returns }: FunctionFact): Value {
   const key = `:${functionKey(file, id)}`;
   if (state.running.has(key)) return UNKNOWN;
@@ -117,7 +117,7 @@ function promisedBy(state: InterpreterState, file: string, { id, returns }: Func
   return value;
 }
 
-/** Whether a function is another one, or stands in it. */
+/** Whether a function is `outer` or is nested in it. */
 function isWithin({ program }: InterpreterState, { file, id }: FunctionValue, outer: FunctionValue): boolean {
   if (file !== outer.file) return false;
   for (let at: number | null = id; at !== null; at = program.functionFact(file, at).parent)
@@ -125,14 +125,14 @@ function isWithin({ program }: InterpreterState, { file, id }: FunctionValue, ou
   return false;
 }
 
-/** Changes with what a closure can see. */
+/** Returns a version key that changes whenever a variable in the scope chain does. */
 function markOf(scope: Scope): string {
   return scope.parent === null ? scope.names.mark : `${scope.names.mark}<${markOf(scope.parent)}`;
 }
 
 const functionsSeen = new WeakMap<Scope, { readonly mark: string; readonly keys: string }>();
 
-/** Equal for scopes whose names stand for the same functions. */
+/** Returns a key that is equal for scopes whose variables hold the same functions. */
 function functionsSeenBy(scope: Scope): string {
   const { mark } = scope.names;
   let known = functionsSeen.get(scope);
@@ -151,10 +151,10 @@ function functionsSeenBy(scope: Scope): string {
   return scope.parent === null ? known.keys : `${known.keys}<${functionsSeenBy(scope.parent)}`;
 }
 
-/** Runs that were cut short, after which what they gave is kept: it will be no more for the next one. */
+/** After this many runs exhaust the budget, the partial summary is memoized: another try would get no further. */
 const MOST_LOST = 2;
 
-/** What an equal run did before; it does the same to lists. */
+/** Returns the memoized summary, if any, and replays its changes to lists. */
 function recall(state: InterpreterState, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
   const latest = memory.get(key) ?? state.account.givenUp.get(key);
   const lists = latest?.lists;
@@ -167,7 +167,7 @@ function recall(state: InterpreterState, memory: ReadonlyMap<string, Summary>, k
   return known;
 }
 
-/** Keeps what a run does. What was cut short for one entry may be whole for the next. */
+/** Memoizes a summary. One that exhausted the budget is first retried, since the next entry may complete it. */
 function keep(state: InterpreterState, memory: Map<string, Summary>, key: string, summary: Summary): void {
   if (state.budget > 0) {
     memory.set(key, summary);
@@ -181,7 +181,7 @@ function keep(state: InterpreterState, memory: Map<string, Summary>, key: string
   if (lost >= MOST_LOST) (memory === state.summaries ? account.givenUp : memory).set(key, { ...summary, isCut: true });
 }
 
-/** What the closures among some values see, and those among their fields. */
+/** Returns the scopes captured by closures among the values or in their fields. */
 function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope[] {
   for (const value of values) {
     if (value.kind === 'function' && value.scope !== null) found.push(value.scope);
@@ -193,10 +193,10 @@ function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope
   return found;
 }
 
-/** A function that calls itself with other data each time, down a tree say, does the same at each level: it is followed this far. */
+/** How many levels of recursion with different data are followed. A tree walk, say, has the same effects at each level. */
 const NESTING_LIMIT = 2;
 
-/** Equal for runs of one function that were given the same things to call. */
+/** Returns a key that is equal for calls of one function with the same receiver and callable arguments. */
 function nestingKey(
   { value: { self }, args }: Run,
   fact: FunctionFact,

@@ -13,7 +13,7 @@ interface Kept {
 
 const known = new WeakMap<Program, Map<string, Kept | null>>();
 
-/** The table that an object is made for, by what its constructor is given: each object of a query builder has its own. */
+/** Returns the table name passed to a constructor. Each instance of a query builder has its own. */
 export function tableGiven(
   { program }: InterpreterState,
   ref: ClassRef,

@@ -4,7 +4,7 @@ import { TEST_DOUBLE_METHOD } from '../heuristics/buses.js';
 import type { ClassRef, Program, Symbol } from '../symbols/program.js';
 import { isPublishByName } from './unknown-packages.js';
 
-/** Whether a class only looks like the bus of a package that it implements: what it is given to send goes no further than a list of its own. Tests are run with such classes. */
+/** Whether a class is a test double for a package's bus: its publish methods only record messages in a list. */
 export function isStandIn(
   program: Program,
   port: Extract<Symbol, { kind: 'external' }>,

@@ -5,13 +5,13 @@ import type { Call } from './calls.js';
 import { awaitedNode } from './push-calls.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** The transaction that a call names, and whether it is one that some caller gives, of whom nothing is known. */
+/** The transaction passed to a call, and whether it comes from an unknown caller. */
 export interface Joined {
   readonly transaction: TransactionRef;
   readonly isHandedIn: boolean;
 }
 
-/** The transaction whose handle is in this property of an argument, `{ transaction: t }`, or, without a property, is an argument. Null: the call names none. */
+/** Returns the transaction passed in an option, `{ transaction: t }`, or as an argument if `property` is null. Returns null if none is passed. */
 export function joinedTransaction(call: Call, property: string | null): Joined | null {
   const given = call.args
     .flatMap((arg) =>
@@ -31,7 +31,7 @@ export function joinedTransaction(call: Call, property: string | null): Joined |
     : null;
 }
 
-/** Whether the options of a call are those that somebody gives, of whom nothing is known: `order.save(options)`. */
+/** Whether the last argument is an options object of unknown content: `order.save(options)`. */
 function isGivenOptions({ fact, args }: Call): boolean {
   const last = fact.args.at(-1);
   return last?.kind === 'name' && OPTIONS_ARGUMENT.test(last.name) && args.at(-1)?.kind === 'unknown';
@@ -46,7 +46,7 @@ function isHandle(value: Value): value is Extract<Value, { kind: 'external' }> {
   return value.kind === 'external' && value.transaction.kind !== 'none';
 }
 
-/** Whether a value is the handle of a transaction, or has one: who is given it can take part in that. A row that was found or written in it has none. */
+/** Whether a value is or contains a transaction handle, so that a callee can join. A row read or written in the transaction does not count. */
 export function holdsHandle(state: InterpreterState, given: Value): boolean {
   const isOne = (value: Value): boolean =>
     isHandle(value) &&
@@ -61,7 +61,7 @@ export function holdsHandle(state: InterpreterState, given: Value): boolean {
   );
 }
 
-/** The write is in this transaction after all: what builds it says so behind it, `.insert(…).transacting(trx)`. Gives the write as it is now. */
+/** Moves a write into the transaction named later in its chain, `.insert(…).transacting(trx)`, and returns the updated write. */
 export function rejoin(frame: Frame, write: WriteEffect, transaction: TransactionRef): WriteEffect {
   return changeWrite(
     frame,
@@ -71,12 +71,12 @@ export function rejoin(frame: Frame, write: WriteEffect, transaction: Transactio
   );
 }
 
-/** The write is done when the call behind it returns that nobody waits for: `db.update(orders).set({ state }).run()`. Gives the write as it is now. */
+/** Marks a write as synchronous, `db.update(orders).set({ state }).run()`, and returns the updated write. */
 export function doneAtOnce(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, (_, done) => done, { awaited: true, isSync: true });
 }
 
-/** The write is not done here after all: `db.insert(orders).values(…).prepare()`. Gives the write. */
+/** Removes a write that is only prepared, `db.insert(orders).values(…).prepare()`, and returns it. */
 export function notDone(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, () => ({ kind: 'inline', body: [] }), {});
 }
@@ -94,7 +94,7 @@ function changeWrite(
   return changed;
 }
 
-/** Changes what is known of the variable that a call is made on. */
+/** Updates the abstract value of the call's receiver, if that is a variable. */
 export function changeReceiver(
   frame: Frame,
   { receiver }: Pick<Call, 'receiver'>,

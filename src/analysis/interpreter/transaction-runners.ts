@@ -5,8 +5,8 @@ import { spanOf } from '../symbols/keys.js';
 import type { Frame } from './state.js';
 
 /**
- * What the implementations do that a call may end in, of which some open a transaction for the work that they are given: `transactions.run(async () => …)`.
- * One that just does the work stands in for them in tests, or is what the work itself is given, where a transaction is open.
+ * Filters the possible callees of `transactions.run(async () => …)`. If some open a transaction, drops those that only run the callback:
+ * they are test doubles, or are passed to the callback inside an open transaction.
  */
 export function withoutStandIns(
   frame: Frame,

@@ -3,7 +3,7 @@ import { alternatives, union, type InstanceValue, type Value } from '../domain/v
 import type { InterpreterState } from './state.js';
 import { typeValue } from './typing.js';
 
-/** A type as a file writes it; what its names stand for may be told by whoever uses it. */
+/** A type expression and the file in which its names resolve. Its user may supply type arguments. */
 interface Written {
   readonly file: string;
   readonly type: TypeFact;
@@ -12,7 +12,7 @@ interface Written {
 /** How deep types may lie within each other: `Promise<Either<Failure, Result<Order>>>`. */
 const DEEPEST = 4;
 
-/** What a function gives, with what its declared type says that it holds: `Promise<Result<Order>>` is a `Result` that has an order, whoever else keeps other things in one. */
+/** Attaches the declared type arguments to a returned generic instance: `Promise<Result<Order>>` holds an order, whatever other `Result`s hold. */
 export function withHeld(state: InterpreterState, file: string, returns: TypeFact | null, value: Value): Value {
   if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => isContainer(state, each)))
     return value;
@@ -26,7 +26,7 @@ export function withHeld(state: InterpreterState, file: string, returns: TypeFac
   );
 }
 
-/** An object of a class that gives the members of its type argument by their names, with these: `new Parts<{ orders: Orders }>()`. */
+/** Attaches type arguments to a new instance whose class returns their members by key: `new Parts<{ orders: Orders }>()`. */
 export function madeToHold(state: InterpreterState, file: string, made: Value, typeArgs: readonly TypeFact[]): Value {
   if (typeArgs.length === 0 || made.kind !== 'instance') return made;
   const { methods, typeParameters } = state.program.classFact(made.ref);
@@ -46,7 +46,7 @@ function isContainer(state: InterpreterState, value: Value): value is InstanceVa
   );
 }
 
-/** The arguments that a type gives the class of an instance; null: it is about another class. */
+/** Returns the type arguments that a type passes to the instance's class, or null if it names another class. */
 function argumentsOf(
   state: InterpreterState,
   instance: InstanceValue,
@@ -70,7 +70,7 @@ function argumentsOf(
   return null;
 }
 
-/** What a container that is known to hold something has in a field, or gives by a method, whose declared type is one of its type parameters: `value: T`, `unwrap(): T`. Null: it says nothing of it. */
+/** Resolves a type parameter of a generic instance, as in `value: T` or `unwrap(): T`. Returns null if it is unknown. */
 export function heldAs(state: InterpreterState, self: Value, type: TypeFact | null): Value | null {
   if (self.kind !== 'instance' || self.holds === undefined || type === null) return null;
   if (type.kind === 'union' || type.name === 'Promise')

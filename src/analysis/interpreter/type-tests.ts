@@ -47,7 +47,7 @@ export function isList(state: InterpreterState, frame: Frame, test: Expression):
   return answers.size === 1 ? ([...answers][0] ?? null) : null;
 }
 
-/** Of a type like `string | string[]`, the value would only tell of the list. */
+/** True for `Order | Order[]`. False for `string | string[]`, whose abstract value would show only the array. */
 function isOneOrMany(state: InterpreterState, frame: Frame, index: number): boolean {
   const parts = partsOfType(state, frame, index);
   return (
@@ -65,7 +65,7 @@ function isKnownType(state: InterpreterState, frame: Frame, index: number): bool
   );
 }
 
-/** What a parameter may be, by its type; nothing: it has none. */
+/** Returns the union members of a parameter's declared type; empty if it has none. */
 function partsOfType({ program }: InterpreterState, { ref }: Frame, index: number): readonly TypeFact[] {
   const type = program.functionAt(ref.span)?.parameters[index]?.type ?? null;
   return type?.kind === 'union' ? type.args : type === null ? [] : [type];

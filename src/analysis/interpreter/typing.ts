@@ -64,7 +64,7 @@ export const DEEPEST = 6;
 /** An alias is another name for a type, hardly a level of its own. */
 const OF_AN_ALIAS = 0.25;
 
-/** The value that a declared type promises; `token` narrows an injected one. */
+/** Returns the abstract value of a declared type. */
 export function typeValue(state: InterpreterState, file: string, type: TypeFact | null, depth = 0): Value {
   if (depth === 0 && state.shapes.size > 0) state.shapes.clear();
   if (type === null || depth > DEEPEST) return UNKNOWN;
@@ -121,7 +121,7 @@ export function typeValue(state: InterpreterState, file: string, type: TypeFact 
   return namedType(state, symbol, type, depth, file);
 }
 
-/** What the name of a type means in a file; null: nothing that is declared or imported. */
+/** Resolves a type name in a file. Returns null if it is neither declared nor imported. */
 export function symbolOf({ program }: InterpreterState, file: string, { module, name }: TypeFact): Symbol | null {
   return module === undefined ? program.lookup(file, name) : program.exportOfModule(file, module, name);
 }
@@ -152,7 +152,7 @@ function memberOfType(state: InterpreterState, file: string, { name, args: [of] 
   return matcher?.style === 'callback' ? externalOf(matcher.handle, { isUncertain: true }) : UNKNOWN;
 }
 
-/** What a function of a type is given: its own parameters say it, or the framework that the type comes from. */
+/** Returns the value of a function type's parameter, from its signature or from the adapter of its framework. */
 function given(
   state: InterpreterState,
   file: string,
@@ -206,7 +206,7 @@ function parametersOf(type: TypeFact | undefined): TypeFact | undefined {
   return type?.kind === 'reference' && type.name === 'Parameters' ? type.args[0] : undefined;
 }
 
-/** What a function gives whoever calls it. */
+/** Returns the abstract value that a function returns. */
 function resultOf(state: InterpreterState, fn: Value): Value {
   // `ReturnType<typeof drizzle>`
   const made = fn.kind === 'symbol' ? state.catalog.result(`${fn.module}:${fn.name}`) : undefined;
@@ -258,7 +258,7 @@ function namedType(state: InterpreterState, symbol: Symbol, type: TypeFact, dept
 
 type TypeSymbol = Extract<Symbol, { kind: 'interface' | 'alias' | 'enum' | 'variable' }>;
 
-/** Types of data may all hold each other: within one type, each is looked into once at a depth. */
+/** Memoizes a named type's value per depth, within one top-level type, since data types may be mutually recursive. */
 function once(
   state: InterpreterState,
   symbol: TypeSymbol,
@@ -273,12 +273,12 @@ function once(
   return value;
 }
 
-/** A function that gives what its type says, as far as that says anything. */
+/** Returns an abstract function that returns `of`, or unknown if `of` is unknown. */
 function maker(of: Value): Value {
   return of.kind === 'unknown' ? UNKNOWN : { kind: 'maker', of };
 }
 
-/** What an alias for a function says that it gives, by its type parameter: `type Lazy<T> = () => T`. Null: it is none. */
+/** Resolves an alias for a function that returns a type parameter: `type Lazy<T> = () => T`. Returns null for other aliases. */
 function givenByAlias(
   state: InterpreterState,
   symbol: { readonly file: string; readonly name: string },
@@ -308,7 +308,7 @@ function aliasValue(state: InterpreterState, symbol: TypeSymbol, depth: number):
 /** A port has an implementation or two, one of them for tests; what more classes have in common is a role, such as that of a handler. */
 const MOST_OF_A_PORT = 3;
 
-/** A port that comes from a package: classes of the project that implement it. Null: the package is known, or nobody does but to stand in for what it has itself. */
+/** Returns the project's implementations of a package's interface. Null if the package is known, or there are none but test doubles, or too many. */
 function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'external' }>): Value | null {
   const classes = state.program.concreteClasses(symbol);
   if (
@@ -348,7 +348,7 @@ function withMembers(base: Value, own: Value): Value {
   return base.kind === 'external' ? { ...base, extra: new Map([...(base.extra ?? []), ...own.fields]) } : base;
 }
 
-/** An object with those members of a type that promise something. */
+/** Returns an object with the members of a type whose values are known. */
 export function objectType(state: InterpreterState, file: string, type: TypeFact, depth: number): Value {
   const fields = new Map<string, Value>();
   for (const member of type.members ?? []) {
@@ -359,7 +359,7 @@ export function objectType(state: InterpreterState, file: string, type: TypeFact
   return fields.size === 0 ? UNKNOWN : { kind: 'object', fields, id: `${file}:${type.name}:type` };
 }
 
-/** A value of a declared type: an empty object literal will hold what that says, `{} as Record<string, Queue>`, or stands for what is made later, `new Proxy({} as PrismaClient, …)`; so will fields that say nothing themselves, `{ db: null }`. */
+/** Fills in an object from its declared type: empty literals (`{} as Record<string, Queue>`), placeholders (`new Proxy({} as PrismaClient, …)`) and unknown fields (`{ db: null }`). */
 export function filledByType(state: InterpreterState, file: string, value: Value, type: TypeFact | null): Value {
   if (
     value.kind !== 'object' ||
@@ -377,7 +377,7 @@ export function filledByType(state: InterpreterState, file: string, value: Value
     : value;
 }
 
-/** Objects, with what their type tells of the fields that say nothing themselves. */
+/** Fills the objects' unknown fields from their declared type, in place. */
 function withFields(objects: Value, declared: Value): Value {
   for (const each of alternatives(objects)) {
     if (each.kind !== 'object' || declared.kind !== 'object') continue;
@@ -387,7 +387,7 @@ function withFields(objects: Value, declared: Value): Value {
   return objects;
 }
 
-/** Whether it is there, and not known. */
+/** Whether a value exists but is unknown, and comes from no package. */
 export function saysNothing(value: Value | undefined): boolean {
   return value?.kind === 'unknown' && value.foreign === undefined;
 }

@@ -43,8 +43,8 @@ export function isPublishByName(names: readonly string[], call: string): boolean
 }
 
 /**
- * Whether a package exports, under the very name of a bus (`Util.Kafka`, not one word of several), what has this method: `Kafka.proceed(…)`.
- * Whoever doesn't look at the result of such a call and is not receiving, asking or setting up can only want a message sent.
+ * Whether a call on an export named exactly like a bus (`Util.Kafka`, not one word of several) may publish: `Kafka.proceed(…)`.
+ * If its result is unused and it does not receive, query or set up, it can only be sending a message.
  */
 export function isOfBus(exported: string, call: string): boolean {
   const name = exported.slice(exported.lastIndexOf('.') + 1);
@@ -63,7 +63,7 @@ export function isStoreByName(names: readonly string[]): boolean {
 
 const AGGREGATE = '@nestjs/cqrs:AggregateRoot';
 
-/** What a class extends: packages that build on @nestjs/cqrs hand on its aggregates under names like `ExtendedAggregateRoot`, or any other. */
+/** Resolves an external base class. Packages built on @nestjs/cqrs re-export its aggregate under any name, such as `ExtendedAggregateRoot`. */
 export function foreignBase(
   state: InterpreterState,
   module: string,
@@ -105,7 +105,7 @@ function appliesEvents(program: Program, ref: ClassRef): boolean {
   return isApplying;
 }
 
-/** What a package without an adapter gives under the name of something that is known: `db.sequelize`, or from a call, `db.getKnex()`. */
+/** Guesses an ORM handle from a member name of a package that has no adapter: `db.sequelize`, `db.getKnex()`. */
 export function foreignHandle(state: InterpreterState, module: string, name: string, isCall = false): Value | null {
   const handle =
     module !== '' && state.catalog.isForeign(module)
@@ -114,7 +114,7 @@ export function foreignHandle(state: InterpreterState, module: string, name: str
   return handle === undefined ? null : externalOf(handle, { isUncertain: true });
 }
 
-/** What nothing is known of, that came out of a package: one without an adapter, or one that holds no data. What a row holds is data, and of no package. */
+/** Returns an unknown value, tagged with its package if that has no adapter or stores no data. A row's content gets no tag. */
 export function unknownOf(state: InterpreterState, module: string): Value {
   if (module === 'database') return UNKNOWN;
   return state.catalog.isForeign(module) || state.catalog.isOnlyBus(module) || module in harmless

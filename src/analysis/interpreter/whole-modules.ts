@@ -2,7 +2,7 @@ import type { Value } from '../domain/values.js';
 import { valueOfSymbol } from './modules.js';
 import type { InterpreterState } from './state.js';
 
-/** A module as a whole, `import * as orders`, as the object that `{ ...orders }` and `Object.values(orders)` make of it; any other value as it is. */
+/** Converts a namespace (`import * as orders`) to an object, for `{ ...orders }` and `Object.values(orders)`. Returns other values unchanged. */
 export function asObject(state: InterpreterState, value: Value): Value {
   if (value.kind !== 'namespace') return value;
   const names = exportedNames(state, value.file, new Set());

@@ -5,14 +5,14 @@ import { definitionOf } from '../../interpreter/definitions.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { isReplaced } from '../../symbols/assignments.js';
 
-/** By what the variable that holds them is declared as. */
+/** Batched publishes, keyed by the initializer of the variable that holds the batch. */
 const heldBy = new WeakMap<Expression, WeakSet<Node>>();
 
 function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
   return receiver?.kind === 'name' ? definitionOf(scope, receiver.name) : null;
 }
 
-/** Notes that these publishes wait in what the call is made on. */
+/** Records that these publishes are batched in the call's receiver. */
 export function holdMessages(
   { program }: InterpreterState,
   frame: Frame,
@@ -25,7 +25,7 @@ export function holdMessages(
   for (const publish of publishes) heldBy.set(holder, (heldBy.get(holder) ?? new WeakSet<Node>()).add(publish));
 }
 
-/** Moves them to the call that sends them, with the loops and branches around them that do nothing else. Others stay where they are written. */
+/** Moves batched publishes to the call that sends them, with loops and branches that contain nothing else. Others stay in place. */
 export function sendHeld(frame: Frame, call: Call): void {
   const holder = holderOf(frame, call);
   const held = holder === null ? undefined : heldBy.get(holder);

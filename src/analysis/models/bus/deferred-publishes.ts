@@ -10,10 +10,10 @@ import { summarizeFunction } from '../../interpreter/summaries.js';
 import { functionKey, spanOf } from '../../symbols/keys.js';
 import { busState } from './state.js';
 
-/** A function that runs by itself later on and publishes what a list holds then. */
+/** A function that runs later and publishes the contents of a list. */
 interface Teller {
   readonly value: FunctionValue;
-  /** It does so when the request is done for which the list was made. */
+  /** It runs at the end of the request that owns the list. */
   readonly isBehind: boolean;
 }
 
@@ -48,9 +48,9 @@ export function noteTimed(state: InterpreterState, { home }: Frame, { args: [giv
 }
 
 /**
- * Who tells later what others put into a list: `setInterval(flush, 1000)`, where `flush()` empties the list and publishes what was in it; or a middleware or a hook that
- * publishes what the handler has put on the request, `await next(); for (const event of ctx.events) …`. The same holds for a listener to the end of the response. One that writes as well is a handler of its own. To be asked when
- * every function has been run.
+ * Finds the functions that later publish what others add to a list: a timer (`setInterval(flush, 1000)`, where `flush` empties the list),
+ * a middleware or hook (`await next(); for (const event of ctx.events) …`), or a listener to the end of the response.
+ * One that also writes is a handler of its own. Call this after all functions are summarized.
  */
 export function tellersAmong(
   state: InterpreterState,
@@ -80,13 +80,13 @@ export function tellersAmong(
   return tellers;
 }
 
-/** Whether a run puts something into a list of which somebody tells later. */
+/** Whether a function adds to a list that is published later. */
 export function leavesToTell(state: InterpreterState, { lists }: Summary): boolean {
   const { tellers } = busState(state);
   return lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && tellers.has(list));
 }
 
-/** Adds what is published later of what a call puts into a list. Nobody takes it out again should the caller fail: a timer tells it as if that were done here. */
+/** Adds the later publish of the items that a call puts into a list. They stay there if the caller fails, so a timer's publish counts as made here. */
 export function pushToldLater(
   state: InterpreterState,
   frame: Frame,
@@ -112,7 +112,7 @@ export function pushToldLater(
   pushLater(frame, fact, { ref, body, isBehind });
 }
 
-/** Adds what a function does later on by itself, at the call that arranges for it. */
+/** Adds a deferred function's effects at the call site that schedules it. */
 export function pushLater(
   frame: Frame,
   fact: Call['fact'],

@@ -8,7 +8,7 @@ export function emitterOf(state: InterpreterState, { madeAt, heir }: ExternalVal
   return heir === undefined ? (madeAt === undefined ? [] : [madeAt]) : chainOf(state, heir).map(classKey);
 }
 
-/** Whether what is told by the one may be heard from the other. */
+/** Whether two emitters may be the same object. */
 export function mayBeOne(a: Emitter, b: Emitter): boolean {
   const [first, second] = [a[0], b[0]];
   return first === undefined || second === undefined || a.includes(second) || b.includes(first);

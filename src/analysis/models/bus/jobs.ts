@@ -7,7 +7,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 import { UNKNOWN_ROUTE } from './publishes.js';
 
-/** The transaction that a queue in a database is told to store a job in: by the handle, or by a function or an object that runs its SQL through the handle. */
+/** Returns the transaction passed to a database-backed queue: as a handle, or as a function or object that runs SQL through one. */
 export function jobTransaction(
   state: InterpreterState,
   call: Pick<Call, 'args'>,

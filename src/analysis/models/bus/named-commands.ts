@@ -4,13 +4,13 @@ import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { pushPublish } from './publishes.js';
 
-/** An argument, and where the code writes it; null: somewhere else. */
+/** An argument's value, and its expression if that is at the call site. */
 interface Part {
   readonly value: Value;
   readonly written: Expression | null;
 }
 
-/** Adds what a call publishes that is told commands by their names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
+/** Adds the publishes of a call that takes command names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
 export function pushSpelled(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
   const type = `${receiver.module}:${receiver.type}`;
   if (state.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;

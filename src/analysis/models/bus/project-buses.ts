@@ -22,12 +22,12 @@ import { eventName } from './publishes.js';
 
 const ROUNDS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
 
-/** What gives the items of a list as they are. */
+/** Methods that return a list's items unchanged. */
 const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'values', 'concat']);
 
 /** Where the events of a bus come from. */
 export interface EventSource {
-  /** Which parameter is the event, or has it; null: the bus has kept it. */
+  /** The index of the parameter that is or contains the event; null if the bus stored the event. */
   readonly parameter: number | null;
   /** Members that lead from there, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Null: something else does. */
   readonly path: readonly string[] | null;
@@ -37,7 +37,7 @@ export interface EventSource {
 
 interface OwnBus {
   readonly event: EventSource;
-  /** The calls by which it hands that on, in it or in its helpers: each with the names that the parameters of the bus have there, up to the event. */
+  /** The calls that deliver the event, in the bus or its helpers, each with the local names of the bus's parameters up to the event. */
   readonly deliveries: ReadonlyMap<Expression, readonly (string | undefined)[]>;
 }
 
@@ -45,7 +45,7 @@ interface OwnBus {
 interface Names {
   /** Its parameters. */
   readonly own: readonly string[];
-  /** What a name stands for that the bus is given or keeps; of a list of events, each: `for (const event of events)`. */
+  /** The source of each variable that holds an argument, a stored value or one of their items: `for (const event of events)`. */
   readonly given: Map<string, EventSource>;
   readonly listeners: Set<string>;
 }
@@ -55,14 +55,14 @@ const known = new WeakMap<FunctionFact, OwnBus | null>();
 const owners = new WeakMap<Expression, { readonly bus: OwnBus; readonly fact: FunctionFact }>();
 
 /**
- * Where a function has its events from, where it is an in-process bus of the project's own: its name says that it sends, and it hands what it is given, or has
- * kept, to those whom it has in a list or a map of its own, or to a subject of rxjs. Null: it is none.
+ * Returns the source of a function's events if it is a project-defined in-process bus, or else null. Such a function is named like a publish,
+ * and passes an argument or a stored event to listeners in its own list or map, or to an rxjs subject.
  */
 export function eventSource(facts: FileFacts, fact: FunctionFact): EventSource | null {
   return ownBus(facts, fact)?.event ?? null;
 }
 
-/** What such a bus is given to tell, as a call of it: the arguments up to the event, or the events that it finds in one, or has kept. */
+/** Returns the call with its arguments reduced to what is published: those up to the event, or the events in an argument or in the bus. */
 export function toldBy(
   state: InterpreterState,
   frame: Frame,
@@ -95,7 +95,7 @@ function ownBus(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   return bus;
 }
 
-/** Notes who hears an event of such a bus, where this is the call that hands it to them. */
+/** Records the callee as a listener if this call delivers an event of a project-defined bus. */
 export function noteOwnListener(
   state: InterpreterState,
   frame: Frame,
@@ -209,7 +209,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   return found === null ? null : { event: found, deliveries };
 }
 
-/** A helper with what it is given: `deliver(event, listener)` may be called at once, and from a queue of the bus. */
+/** Returns a key for a helper and its arguments: `deliver(event, listener)` may be called both directly and from the bus's queue. */
 function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
   return [
     id,
@@ -219,7 +219,7 @@ function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
   ].join();
 }
 
-/** Whether a helper is given what the bus is, and one of those who listen: `dispatch(event, subscription)`. */
+/** Whether the arguments include both the bus's event and a listener: `dispatch(event, subscription)`. */
 function isToldOne(args: readonly Expression[], { given, listeners }: Names): boolean {
   const isEvent = (arg: Expression): boolean => {
     const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
@@ -243,7 +243,7 @@ function eventAmong(
   return events.find(({ source }) => source.parameter !== null) ?? events.find(({ source }) => source.isItem === true);
 }
 
-/** What tells the name of an event where it is handed on: the parameters up to it, or the event that comes out of a list. */
+/** Returns the variables that may name the event at a delivery: the parameters up to the event, or the list item. */
 function namesOf(
   event: string,
   { parameter, path }: EventSource,
@@ -286,7 +286,7 @@ function addItem(name: string, list: Expression, { own, given, listeners }: Name
   }
 }
 
-/** Where something comes from that a bus is given, or has in a field. */
+/** Traces an expression to a parameter or field of the bus. */
 function sourceOf(e: Expression, given: Names['given']): EventSource | undefined {
   const of = (
     object: Expression,
@@ -385,7 +385,7 @@ function givenEvents(
   });
 }
 
-/** The function that others are put around, which is given what the bus is: `middlewares.reduceRight((next, each) => (event) => each(event, next), (event) => this.deliver(event))`. */
+/** Returns the innermost function of a middleware chain, which gets the bus's arguments: `middlewares.reduceRight(wrap, (event) => this.deliver(event))`. */
 function innermostOf(
   { functions }: FileFacts,
   { callee, args }: Extract<Expression, { kind: 'call' }>,
@@ -418,7 +418,7 @@ function isOwn(list: Expression, parameters: readonly string[]): boolean {
   return list.kind === 'this';
 }
 
-/** Whether a call is one of a listener: an item itself, or what is made of it, a method of it that says so, an entry of a table, or `next` of a subject. */
+/** Whether a call invokes a listener: a list item, a wrapper of it, its handler method, a table entry, or a subject's `next`. */
 function hears(
   facts: FileFacts,
   bus: FunctionFact,

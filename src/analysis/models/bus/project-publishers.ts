@@ -6,7 +6,7 @@ import { invoke } from '../../interpreter/invoke.js';
 import { memberValue } from '../../interpreter/members.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 
-/** What the project has made the publisher of a bus, `eventBus.publisher = new KafkaPublisher()`, is given the event. */
+/** Passes the event to the custom publisher that the project assigned to a bus: `eventBus.publisher = new KafkaPublisher()`. */
 export function callOwnPublisher(state: InterpreterState, frame: Frame, { through }: PublishMatcher, call: Call): void {
   const method = through?.calls[call.method as string];
   if (through === undefined || method === undefined) return;

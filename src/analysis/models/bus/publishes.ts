@@ -188,7 +188,7 @@ function isMeant({ argument: path, matches }: NonNullable<PublishMatcher['only']
   return matches.test(textOf(call, [path]) ?? (written?.kind === 'template' ? written.text : ''));
 }
 
-/** Whether the code fixes by what a job that runs again and again is known: starting the service once more makes the same schedule. */
+/** Whether a repeating job has a constant identity, so that a restart registers the same schedule. */
 function isSchedule(
   { by, when }: NonNullable<PublishMatcher['repeats']>,
   { target }: ExternalValue,
@@ -215,7 +215,7 @@ function ownTransaction({ transaction }: ExternalValue): TransactionRef | undefi
   return transaction.kind === 'none' ? undefined : transaction;
 }
 
-/** Whether it goes to where a message wants its reply. */
+/** Whether the destination is a received message's reply address. */
 function isAnswer(frame: Frame, { destination, replyTo }: PublishMatcher, call: Call): boolean {
   if (replyTo === undefined) return false;
   return destination.some((path) => {
@@ -226,14 +226,14 @@ function isAnswer(frame: Frame, { destination, replyTo }: PublishMatcher, call: 
   });
 }
 
-/** Whether it says where the reply is to go. What options that were handed in say of it may be missing there. */
+/** Whether the call sets a reply address. One read from an options parameter does not count, since it may be absent. */
 function isAsking({ scope }: Frame, { asks }: PublishMatcher, call: Call): boolean {
   const address = asks === undefined ? null : expressionAt(call, asks);
   if (asks === undefined || address === null || truthOf(argument(call, asks)) === false) return false;
   return address.kind !== 'member' || address.object.kind !== 'name' || !isParameter(scope, address.object.name);
 }
 
-/** What becomes the message body, as it is written at the call, or at the one that made the receiver. */
+/** Returns the expression of the message body, from this call or the one that created the receiver. */
 function bodyOf(frame: Frame, path: PublishMatcher['message'], call: Call): Expression | null {
   if (typeof path === 'number' || 'property' in path) return expressionAt(call, path);
   let maker = call.receiver;
@@ -261,13 +261,13 @@ export function takesPart(state: InterpreterState, { fact, args }: Call): boolea
   return fact.awaited && args.some((arg) => holdsHandle(state, arg));
 }
 
-/** What an event is called that such a bus is given: by a text, or by its class. */
+/** Returns the event's name: the first non-empty string argument, or else the event's class. */
 export function eventName(state: InterpreterState, args: readonly Value[]): string | null {
   const text = args.flatMap(alternatives).find((value) => value.kind === 'string' && value.value !== '');
   return text?.kind === 'string' ? text.value : onlyClass(state, args);
 }
 
-/** The class of the message, the last argument. Of all that an aggregate may have noted, none is the one. */
+/** Returns the class of the last argument, or null if it may be several, as with an aggregate's recorded events. */
 function onlyClass(state: InterpreterState, args: readonly Value[]): string | null {
   const [name = null, ...others] = classNames(state, args.at(-1) ?? UNKNOWN);
   return others.length === 0 ? name : null;
@@ -284,7 +284,7 @@ export function pushWrapperPublish(
   frame.nodes.push(wrapperPublish(state, frame, transport, name, call));
 }
 
-/** What an operator of a saga gives are commands, each of which goes to its handler: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
+/** Adds a command for each class that a saga's operator returns: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
 export function pushCommands(state: InterpreterState, frame: Frame, bus: string, given: Value, call: Call): void {
   for (const destination of classNames(state, given))
     frame.nodes.push({

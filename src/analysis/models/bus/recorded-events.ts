@@ -11,7 +11,7 @@ import type { ClassRef, Program } from '../../symbols/program.js';
 
 type List = Extract<Value, { kind: 'array' }>;
 
-/** An aggregate takes note of an event, which it publishes later: `this.apply(new OrderPlaced())`. What comes with options is restored, and told already. */
+/** Records an event that an aggregate publishes later: `this.apply(new OrderPlaced())`. With options it is a replay, and already published. */
 export function noteEvent(
   state: InterpreterState,
   { heir, module, type }: ExternalValue,
@@ -30,7 +30,7 @@ export function noteEvent(
 
 const known = new WeakMap<Program, Map<string, boolean>>();
 
-/** Whether an aggregate may note events at all: where neither its class nor anybody else ever gives it one, it has none to tell. */
+/** Whether any code may record an event on this aggregate. If not, it has nothing to publish. */
 export function mayNote(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
   const names = state.catalog.type(`${module}:${type}`)?.notes;
   if (heir === undefined || names === undefined) return true;
@@ -41,7 +41,7 @@ export function mayNote(state: InterpreterState, { heir, module, type }: Externa
   return may || ownItems(state.lists, listOf(state, heir)).length > 0;
 }
 
-/** Whether the class gives itself events, or a file does that may have its objects in hand: one that names other aggregates, and not this one, gives them to those. */
+/** Whether the class or a file that may use it records events. A file that names only other aggregates does not count. */
 function isGivenAny(
   state: InterpreterState,
   { heir, of }: { readonly heir: ClassRef; readonly of: string },
@@ -74,7 +74,7 @@ function classesNamedIn(program: Program, { file, imports, classes }: FileFacts)
   ];
 }
 
-/** The events that an aggregate has noted in this run, which it has no longer. */
+/** Returns and clears the events that an aggregate recorded in this run. */
 export function takeNoted(state: InterpreterState, { heir }: ExternalValue): List {
   if (heir === undefined) return { kind: 'array', items: [] };
   const kept = listOf(state, heir);
@@ -84,7 +84,7 @@ export function takeNoted(state: InterpreterState, { heir }: ExternalValue): Lis
   return events;
 }
 
-/** The events that an aggregate has noted, which it still has. */
+/** Returns an aggregate's recorded events without clearing them. */
 export function notedEvents(state: InterpreterState, { heir }: ExternalValue): Value {
   return heir === undefined ? UNKNOWN : lookAt(state.lists, listOf(state, heir));
 }

@@ -48,7 +48,7 @@ export function noteClaimed(state: InterpreterState, sql: string, table: string 
   if (table !== null && CLAIMS.test(sql)) claimed.add(table);
 }
 
-/** Whether a message says nothing on a channel of Redis. After an event was stored, it only says that there is one: a relay that polls finds it, too. */
+/** Whether a publish is a constant on a Redis channel. After an event is stored it is only a wake-up: a polling relay finds the event anyway. */
 export function isEmptySignal({ effect: { bus, isConstant, isFleeting } }: Occurrence<PublishEffect>): boolean {
   return bus !== OUTBOX && isConstant === true && isFleeting === true;
 }
@@ -68,7 +68,7 @@ export interface Outboxes {
   readonly disabledHeuristics: DisabledHeuristics;
 }
 
-/** The name of an outbox says so, or it is given events, and somebody publishes its rows, or workers take them for the subscribers. */
+/** A table is an outbox if it is named like one, stores events and has its rows published, or is an event queue whose rows workers claim. */
 export function outboxesOf(state: InterpreterState): Outboxes {
   const { relayed, eventTables, claimed } = busState(state);
   return {
@@ -114,7 +114,7 @@ interface Before {
   readonly rows: readonly string[];
 }
 
-/** The event that a write stores for others to publish; null: there is none, or a relay says of it that it was sent. */
+/** Returns the event that a write stores in an outbox. Null if there is none, or if a relay is marking it as sent. */
 export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes, rows }: Before): PublishEffect | null {
   const { event, target } = write;
   if (event === undefined || target === null || !isOutbox(target)) return null;
@@ -127,8 +127,8 @@ export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes,
 }
 
 /**
- * Whether an event is stored as it should be, for all that is known: in a transaction that some caller gives, as is the write, or that of the write whose hook stores it; with changes of other
- * rows of its table; or by one of several storages, of which another one may join the transaction.
+ * Whether an outbox event is presumably stored atomically: it shares a caller's transaction with the write (or is stored by the write's hook),
+ * the write is to the same table, or the storage is one of several implementations, another of which may join the transaction.
  */
 export function isWellStored(pair: Pair): boolean {
   const { write, publish } = pair;

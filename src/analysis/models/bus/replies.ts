@@ -19,7 +19,7 @@ const readOnly = new WeakMap<PublishEffect, PublishEffect>();
 const commands = new WeakMap<PublishEffect, PublishEffect>();
 const unsent = new WeakMap<PublishEffect, PublishEffect>();
 
-/** A request as a run meets it: where a helper gives the reply to callers that drop it, it is a command, or is not even sent. */
+/** Reclassifies a request for one call stack: if callers discard the reply that a helper returns, it is a command or is never sent. */
 export function asHeard(
   effect: PublishEffect,
   stack: readonly CallNode[],
@@ -42,7 +42,7 @@ export function asAnswered(effect: PublishEffect): PublishEffect {
   return effect.isCommand ? known(answered, effect, { isRequest: true, isCommand: false }) : effect;
 }
 
-/** The same object for the same effect: runs meet it again and again. */
+/** Returns a memoized copy of the effect with the change applied, since walks visit an effect many times. */
 function known(
   changed: WeakMap<PublishEffect, PublishEffect>,
   effect: PublishEffect,
@@ -53,7 +53,7 @@ function known(
   return result;
 }
 
-/** Whether the function that makes a call looks at what comes of it in the end, by a member of what the call gives. */
+/** Whether the enclosing function uses the call's outcome, through an `answeredBy` method of its result. */
 export function isAnswered(
   { program }: InterpreterState,
   { file }: Frame,
@@ -79,7 +79,7 @@ export function isAnswered(
   );
 }
 
-/** Whether a function around a call gives its callers a promise of its own that is kept with something: `return new Promise((resolve) => waiting.set(id, resolve))`. */
+/** Whether an enclosing function returns a promise that is resolved with a value: `return new Promise((resolve) => waiting.set(id, resolve))`. */
 export function promisesAnswer({ program }: InterpreterState, { file }: Frame, { fact }: Call): boolean {
   const { functions } = program.facts(file);
   const isWithin = (inner: Range, outer: Range): boolean => inner.start >= outer.start && inner.end <= outer.end;

@@ -17,7 +17,7 @@ export function isReceivedBody(scope: Scope, body: Expression, received: string)
   return root.kind === 'name' && isGiven(scope, root.name);
 }
 
-/** Whether a function around has a name from its parameters, whole or in parts: `({ message }) => …`. */
+/** Whether a name is a parameter of an enclosing function, or is destructured from one: `({ message }) => …`. */
 function isGiven(scope: Scope, name: string): boolean {
   if (scope.parameters.has(name)) return true;
   if (scope.names.has(name)) return definitionOf(scope, name) === null;
@@ -49,7 +49,7 @@ function wordsOf(value: Value): readonly string[] {
 
 const retries = new WeakMap<PublishEffect, PublishEffect>();
 
-/** A publish as a run meets it: where a helper sends on what it was given, and is called in a `catch`, the message that has failed is sent again. */
+/** Reclassifies a publish as a retry if a helper forwards a received message and is called in a `catch`. */
 export function asSentAgain(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
   if (effect.isReceived !== true || effect.isRequest || !stack.some((call) => call.isCaught === true)) return effect;
   const retry = retries.get(effect) ?? { ...effect, isRequest: true, isRetry: true };

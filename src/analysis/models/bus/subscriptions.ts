@@ -23,7 +23,7 @@ import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
 import { busState, type CallbackSubscriber } from './state.js';
 import { setSubscriber } from './subscribed.js';
 
-/** Notes the callbacks that a bus is given to call with its messages. False: the call is about something else, or gives none. */
+/** Records the callbacks that a call subscribes to a bus. Returns false if it is no subscription or passes no callback. */
 export function noteSubscribers(
   state: InterpreterState,
   frame: Frame,
@@ -66,7 +66,7 @@ export function noteSubscribers(
   return found.length > 0 || events === undefined;
 }
 
-/** Notes where the messages come from whose callback another call gives. */
+/** Records the queue or topic for a callback that another call passes. */
 function noteSource(
   state: InterpreterState,
   frame: Frame,
@@ -87,14 +87,14 @@ function noteSource(
   return false;
 }
 
-/** A field is that of the whole class, a variable that of the function. */
+/** Returns the receiver's key: per file for a field, per function for a variable. */
 function sourceKey({ file, home }: Frame, { receiver }: Call): string {
   return receiver?.kind === 'member'
     ? `${file}#${receiver.name}`
     : `${file}:${home.span.start}#${receiver?.kind === 'name' ? receiver.name : ''}`;
 }
 
-/** Notes who hears an event of an in-process bus. Whom a function is given as a parameter, its callers say. */
+/** Records the listeners of an in-process event. A listener that is a parameter is resolved at the callers. */
 function noteHearing(
   state: InterpreterState,
   frame: Frame,
@@ -211,7 +211,7 @@ function notePicked(
   const operators = operatorsOf(frame, call.receiver);
   const picking = operators.filter((operator) => nameOf(operator) === picks);
   const names = picking.flatMap(({ args }) => args).flatMap((arg) => classNamesIn(state, evaluate(state, frame, arg)));
-  // Not the function around hears them, which sets up the stream.
+  // The callbacks are the subscribers, not the enclosing function that sets up the stream.
   for (const name of names) busState(state).subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
   const isAll = picking.length === 0 && operators.every((operator) => !CHOOSES.test(nameOf(operator) ?? ''));
   const destinations = names.length > 0 ? names : [isAll ? '**' : null];
@@ -243,7 +243,7 @@ function notePicked(
 /** Operators whose function does something for each event. */
 const WORKS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
 
-/** What a stream runs for its events before they get to whoever subscribes: `placed.pipe(concatMap(tell)).subscribe()`. */
+/** Returns the callbacks of operators that run before the subscriber: `placed.pipe(concatMap(tell)).subscribe()`. */
 function workOnTheWay(state: InterpreterState, frame: Frame, { receiver }: Call): readonly Value[] {
   const given = operatorsOf(frame, receiver)
     .filter((operator) => WORKS.test(nameOf(operator) ?? ''))
@@ -296,8 +296,8 @@ export function noteLoop(state: InterpreterState, frame: Frame, over: Value): vo
 }
 
 /**
- * Keeps a subscriber; a run that knows where the messages come from, or more of what the callback can see, tells more than one that does not.
- * On a bus within the process, one function may hear several events.
+ * Records a subscriber, preferring the run that knows its destination or more of its captured variables.
+ * On an in-process bus, one function may listen to several events.
  */
 function note(state: InterpreterState, subscriber: CallbackSubscriber): void {
   const { value, bus, destination, emitter } = subscriber;
