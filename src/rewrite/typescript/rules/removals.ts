@@ -4,13 +4,13 @@ import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { describe, sharesLoop, isPublish, type ExternalStep, type Step } from '../trace/trace.js';
 import { removalQuestion } from '../../engine/questions/calls.js';
 
-/** A removal that a publish follows has to run before the commit, or it could hit the job that the relay has added. */
+/** True if a publish can follow the removal. It must then run before the commit, or it could remove the job that the relay added. */
 export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
   const follows = (each: Step): boolean => isPublish(each) && !cannotFollow(step, each);
   return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
 }
 
-/** The relay cannot keep the order of a publish and a removal, so only a removal before it or on another branch can stay. */
+/** Refuses a removal unless it precedes every publish or is on another branch: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
   const isApart = (publish: Step): boolean =>

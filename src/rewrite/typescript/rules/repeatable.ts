@@ -1,3 +1,4 @@
+/** Decides whether a scope can safely be retried after a deadlock or a write conflict. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -19,14 +20,14 @@ const ITERATORS = /^(?:forEach|find|findIndex|reduce)$/;
 const PURE_PACKAGES = /^(?:uuid|nanoid|ulid|date-fns|dayjs|luxon|bson|slugify|http-errors)$/;
 /** Packages that only build parts of a query. */
 const BUILDERS = /^(?:drizzle-orm|kysely|typeorm|sequelize|knex|mongodb|mongoose)\b/;
-/** Calls that an instance of Sequelize or a document of Mongoose does not have, or that do not look at its state. */
+/** Static model methods of Sequelize and Mongoose, and instance methods that ignore the instance's state. */
 const STATIC_CALL =
   /^\s*\.(?:create|bulk(?:Create|Write)|upsert|query|insertMany|find\w+|(?:update|delete)(?:One|Many))\b/;
 const MAX_DEPTH = 4;
 
 /**
- * Whether the work of a joined scope can run again after a rollback, because its queries and messages are all that it does.
- * In doubt it cannot.
+ * True if a joined scope can be retried after a rollback, because its only side effects are queries and publishes.
+ * Returns false when unsure.
  */
 export function isRepeatable(state: PlanState): boolean {
   const { code, steps, span, findings } = state;
@@ -76,7 +77,7 @@ export function isRepeatable(state: PlanState): boolean {
   return !hasEffect(span.statements, 0);
 }
 
-/** An entity remembers that it was saved, so a second run would skip its write. */
+/** True if the query can be repeated. `entity.save()` cannot: the entity is marked as saved, so a retry would skip the write. */
 function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolean {
   if (action === 'read' || action === 'transaction') return true;
   if (
@@ -92,7 +93,7 @@ function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolea
   return isModel(code, root) || STATIC_CALL.test(node.getText().slice(root.end - node.getStart()));
 }
 
-/** Returns what a node assigns, counts up or deletes. */
+/** Returns the target of an assignment, `++`, `--` or `delete`, or null for any other node. */
 export function assignedBy(node: ts.Node): ts.Expression | null {
   if (ts.isBinaryExpression(node)) return isAssignment(node) ? node.left : null;
   if (ts.isDeleteExpression(node)) return node.expression;
@@ -100,14 +101,14 @@ export function assignedBy(node: ts.Node): ts.Expression | null {
   return isUnary && /^(?:\+\+|--)|(?:\+\+|--)$/.test(node.getText()) ? node.operand : null;
 }
 
-/** A property may belong to an object from outside, whatever variable holds that. */
+/** True for a variable declared inside `roots`. A property never counts: its object may come from outside. */
 function isLocal(target: ts.Expression, roots: readonly ts.Node[]): boolean {
   const name = unwrap(target);
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
   return declaration !== null && roots.some((root) => isInside(declaration, root));
 }
 
-/** Whether a member belongs to a list or an object that each run makes anew. */
+/** True for `list.push` after `const list = []` inside `roots`: each run creates that array or object again. */
 function isOfNewObject(member: ts.Expression, roots: readonly ts.Node[]): boolean {
   if (!ts.isPropertyAccessExpression(member) && !ts.isElementAccessExpression(member)) return false;
   const variable = isLocal(member.expression, roots) ? findVariable(member, member.expression.getText()) : null;

@@ -9,7 +9,7 @@ import { retryQuestion } from '../../engine/questions/subscribers.js';
 const DELIVERY_COUNT =
   /^(?:attempts(?:Made|Started)|redelivered|(?:re)?deliveryCount|deliveryAttempt|ApproximateReceiveCount)$/;
 
-/** Work that tells a retry from the first attempt may count on what that attempt has written, and an inbox rolls that back. */
+/** Asks the user if a subscriber reads its delivery count: a retry may rely on earlier writes, which an inbox rolls back. */
 export function checkRetries(state: PlanState): void {
   const writes = state.steps.filter(isWrite);
   const functions = new Set(writes.flatMap(levelsOf).map(({ frame }) => frame.fn));

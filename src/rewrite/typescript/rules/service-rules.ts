@@ -1,3 +1,4 @@
+/** Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. */
 import { isPrismaOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -35,7 +36,7 @@ import { isTypeormTooOld, oldestTypeorm } from '../../../generate/code/old-typeo
 import { hasTableCode } from '../../../generate/code/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
-/** Checks the database of a span that is one transaction, and that nothing joins its queries unseen. */
+/** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
 export function checkService(given: PlanState): void {
   const found = checkDatabase(given);
   if (found === null) return;
@@ -45,7 +46,7 @@ export function checkService(given: PlanState): void {
   if (state.code.context.service.database === 'mongodb') checkMongodb(state);
 }
 
-/** The library that makes the pool also has its settings, models and hooks. */
+/** Adds imported workspace libraries to the sources if one creates the pool: it also holds the settings, models and hooks. */
 export function withPoolLibrary(state: PlanState): PlanState {
   const { workspace, service } = state.code.context;
   return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
@@ -114,7 +115,7 @@ export function checkDatabase(given: PlanState): { readonly state: PlanState; re
   return { state, orm };
 }
 
-/** An inbox has to be given a model or a connection of Mongoose itself. */
+/** True for a handler's native MongoDB query on Mongoose's joined client. An inbox needs a Mongoose model or connection. */
 function isBelowMongoose({ code, kind }: PlanState, { orm }: QueryStep): boolean {
   const { workspace, service } = code.context;
   return orm.id === 'mongodb' && code.isJoined && kind === 'handler' && hasOnlyMongooseClient(workspace, service);
@@ -138,7 +139,7 @@ function checkMongoose5({ code, verdict }: PlanState): void {
     );
 }
 
-/** TypeORM's own transactions do nothing on MongoDB, while the other rules count on them. */
+/** Refuses TypeORM transactions and hooks on MongoDB: its transactions are no-ops there, but the other rules rely on them. */
 function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): void {
   const hasOwn =
     steps.some((step) => isQuery(step) && step.action !== 'read' && step.action !== 'write') ||

@@ -1,4 +1,4 @@
-/** State outside the database that code changes after a write. It changes at once, while the write now waits for the commit. */
+/** Finds lock releases and progress marks that follow a write. After the rewrite they would happen before that write commits. */
 import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
@@ -19,15 +19,15 @@ import {
 export interface SharedChanges {
   /** The releases of locks. */
   readonly releases: readonly Change[];
-  /** Records of progress, which a retry would believe although the write was rolled back. */
+  /** Progress recorded outside the database, such as `seen.add(id)`. It survives a rollback, so a retry would skip the write. */
   readonly marks: readonly Change[];
-  /** Calls whose names say the same. They matter only if they leave the process. */
+  /** Calls whose names suggest that they record progress. They matter only if they leave the process. */
   readonly markingCalls: readonly Change[];
 }
 
 const MAX_DEPTH = 12;
 
-/** Looks through the nodes of a function that will run in one transaction, and through what they call. `writes` adds to those that the scan knows, and `deferred` calls run after the commit. */
+/** Searches `roots`, which will run in one transaction, and their callees. `writes` adds to the writes that the scan found; `deferred` calls run after the commit and are skipped. */
 export function findSharedChanges(
   code: Code,
   roots: readonly ts.Node[],
@@ -42,7 +42,7 @@ export function findSharedChanges(
     event.kind !== 'access' || event.access.owner === null || event.access.owner !== host;
   const seen = reader.read(nodesBefore(first)).flatMap((event) => (event.kind === 'access' ? [event.access] : []));
   const [releases, marks, markingCalls]: [Change[], Change[], Change[]] = [[], [], []];
-  /** What was done before the latest write. Null before the first. */
+  /** The state accesses before the latest write. Null until the first write. */
   let guarding: readonly StateAccess[] | null = null;
   for (const event of reader.read(roots).filter(isShared)) {
     if (event.kind === 'write') guarding = [...seen];
@@ -55,7 +55,7 @@ export function findSharedChanges(
   return { releases, marks, markingCalls };
 }
 
-/** What an access after a write means, given those before that write. */
+/** Classifies a state access after a write as a lock release or a progress mark, given the accesses before that write. */
 function roleOf({ action, state, key }: StateAccess, guarding: readonly StateAccess[]): 'release' | 'mark' | null {
   const earlier = guarding.filter((each) => each.state === state);
   if (action === 'wait') return null;
@@ -82,7 +82,7 @@ function nodesBefore(node: ts.Node): readonly ts.Node[] {
   return found;
 }
 
-/** Lists the events of code in the order in which they happen. */
+/** Lists writes, lock releases and state accesses in execution order, following calls. Memoizes a summary per function. */
 class EventReader {
   private readonly summaries = new Map<FunctionNode, readonly Event[]>();
   private depth = 0;
@@ -138,8 +138,8 @@ class EventReader {
 }
 
 /**
- * What a call that writes nothing means to its caller. A lock that it takes and releases protects something else, and what it
- * both looks up and fills in is a cache.
+ * Returns the events of a non-writing callee that matter to its caller. A lock that it both takes and releases protects
+ * something else, and state that it both reads and fills is a cache.
  */
 function lastingEvents(events: readonly Event[]): readonly Event[] {
   const byState = groupBy(
@@ -160,7 +160,7 @@ function lastingEvents(events: readonly Event[]): readonly Event[] {
   });
 }
 
-/** Keeps the first and the last time of each event, and one write between any two. */
+/** Shortens a summary: keeps the first and last occurrence of each event, and merges consecutive writes. */
 function condense(events: readonly Event[]): readonly Event[] {
   const nodes = events.map((event) =>
     event.kind === 'write'

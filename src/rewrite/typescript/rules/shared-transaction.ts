@@ -1,4 +1,4 @@
-/** What changes under concurrent requests when statements that committed one by one share a transaction, whichever form opens it. */
+/** Finds the concurrency hazards, such as deadlocks, of moving separately committed statements into one transaction, in any rewrite form. */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
@@ -45,16 +45,16 @@ import { assignedNames, findVariable, identifiersIn } from '../../../editing/sco
 import { indexOf } from '../trace/step-index.js';
 
 export interface Hazards {
-  /** A sentence about the statements that cause it. */
+  /** A sentence that names the statements that can deadlock. */
   readonly deadlock: string | null;
   readonly tiedTimes: HazardQuestion | null;
-  /** A read that checks a write against those of other calls. */
+  /** A read that checks a write against concurrent ones, such as a count after an insert, and would miss uncommitted rows. */
   readonly blindCheck: HazardQuestion | null;
   /** The read that would miss what others have committed. */
   readonly staleRead: string | null;
 }
 
-/** `isOpenAtStart`: the transaction begins before the first step, as that of an inbox does. `keeps`: its work outlasts an error. */
+/** `isOpenAtStart`: the transaction begins before the first step, as with an inbox. `keeps`: earlier work is committed despite an error. */
 export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean, keeps = false): Hazards {
   const { database } = code.context.service;
   const all = steps
@@ -83,10 +83,10 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   };
 }
 
-/** What a scope does about its hazards. */
+/** The scope options that mitigate the hazards. */
 export interface Remedies {
   readonly isReadCommitted: boolean;
-  /** It runs its work again after a deadlock or a write conflict. */
+  /** Whether the scope reruns its work after a deadlock or a write conflict. */
   readonly retry: boolean;
 }
 
@@ -117,7 +117,7 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   return { isReadCommitted, retry };
 }
 
-/** The run time keeps no work after a deadlock, unless a `catch` has swallowed that error or replaced it. */
+/** True if a `catch` may swallow or replace the step's deadlock error. The runtime discards the work only if it sees that error. */
 function mayHideConflict(step: Step): boolean {
   const catches = (node: ts.Node): boolean =>
     ts.isTryStatement(node) || (ts.isCallExpression(node) && /^(?:catch|then)$/.test(methodOf(node)));
@@ -127,7 +127,7 @@ function mayHideConflict(step: Step): boolean {
 /** Writes for which an ORM or the database also reads rows. */
 const READS_TOO = /\.(?:save|flush|persistAndFlush|upsert\w*|\w+AndFetch\w*)\(|\bconnectOrCreate\b|\bselect\s/i;
 
-/** On a joined pool, the reads of hooks, validators and the ORM itself take part, too. */
+/** True if the transaction may read or lock gaps. On a joined pool, reads by hooks, validators and the ORM itself count too. */
 function readsInTransaction(state: PlanState): boolean {
   const { code, steps, kind } = state;
   const queries = steps.filter(isQuery);
@@ -155,10 +155,10 @@ const RETRY =
 const SLOW_DEADLOCK =
   'PostgreSQL takes a second to notice each deadlock, and the calls hold their connections meanwhile, so many of them on the same rows slow down the whole service. Taking the rows in one order prevents that.';
 
-/** Returns the first two changes, or one change twice, that pass a test and are to share a transaction. */
+/** Returns the first pair of changes (possibly one change twice) that passes `test` and will newly share a transaction. */
 type FindPair = (test: (one: RowChange, other: RowChange) => boolean, second?: RowChange) => readonly RowChange[];
 
-/** Whether one call can run both steps, or one step twice, and today not in one transaction. */
+/** True if one request can run both steps (or one step twice), and they do not share a transaction yet. */
 function isNewlyJoined(steps: readonly Step[], first: Step, second: Step): boolean {
   if (first !== second && !areAlternatives(first, second)) return !isUndoneWith({ steps }, first, second);
   return sharesLoop(first, second) && !isUndoneWith({ steps }, first, second);
@@ -213,7 +213,7 @@ function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): str
   return `${inserts} can insert several rows into one table. Two calls that share two values of a unique column in opposite order deadlock.`;
 }
 
-/** Whether two statements, or all rounds of one, find their rows by the same variables. */
+/** True if two statements, or all iterations of one, select their rows by the same variables. */
 function isSameRow(first: RowChange, second: RowChange): boolean {
   const { step, criteria } = first;
   if (step.node === second.step.node && first.kind === 'insert' && criteria.length > 0 && criteria.every(isConstant))
@@ -248,7 +248,7 @@ function isConstant(node: ts.Node): boolean {
     : ts.isLiteralExpression(node);
 }
 
-/** Returns the variables in some nodes, with the properties that are read of them. */
+/** Returns the variables that the nodes read, with their property paths, such as `order.id`. */
 const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[] =>
   nodes
     .flatMap(identifiersIn)
@@ -283,7 +283,7 @@ const AGGREGATE = /\b(?:count\w*|sum|max|min|avg|exists?\w*|aggregate|getCount|f
 const BY_ID = /\b_?id\b|By(?:Id|Pk)\b|\bfindUnique|\.reload\(|\.\$query\(/;
 const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
 
-/** A unique key makes the second call wait, and so does a row that both update. Other rows are unseen until their commit. */
+/** Finds a read that checks an earlier write but would miss concurrent uncommitted rows. A unique key or a commonly updated row is safe: the second request waits. */
 function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly RowChange[]): HazardQuestion | null {
   let harmless: HazardQuestion | null = null;
   for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {

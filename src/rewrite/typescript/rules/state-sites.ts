@@ -1,4 +1,4 @@
-/** The places in a function that matter for its shared state. They are read once for all findings. */
+/** Finds the nodes of a function that write, release a lock or access shared state. Memoized across findings. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { oncePerView, type Code } from '../trace/code.js';
@@ -17,10 +17,10 @@ export type Event =
   | (Change & { readonly kind: 'access'; readonly access: StateAccess });
 
 export const WRITE: Event = { kind: 'write' };
-/** Where a function runs a callback, which writes for some of its callers. */
+/** A call of a callback parameter that writes for some callers of the function. */
 export const CALLBACK_WRITE: Event = { kind: 'write' };
 
-/** A node that has an event, or that a trace may have as a write. Its parts run in the order of these fields. */
+/** A node that has an event, or that a trace may treat as a write. The fields are listed in execution order. */
 export interface Site {
   readonly node: ts.Node;
   readonly inner: readonly Site[];
@@ -60,7 +60,7 @@ export const sitesOfFunction = oncePerView((code, fn: FunctionNode): readonly Si
   fn.body === undefined ? NONE : [...sitesIn(code, fn.body), ...releasesAfter(decoratorsOf(fn))],
 );
 
-/** A function that is written in place counts as running there. */
+/** False for code that does not run here: declarations, `const f = () => …` and `afterCommit(…)`. Inline callbacks do run here. */
 function runsInPlace(code: Code, node: ts.Node): boolean {
   if (ts.isFunctionDeclaration(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return false;
   if (isFunctionNode(node)) return !ts.isVariableDeclaration(node.parent);

@@ -1,9 +1,10 @@
+/** Detects when Nest's validation would remove `eventId` from a subscriber's payload. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, walk, type FunctionNode } from '../../../editing/ast.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { isTestFile, projectOf } from '../../../editing/project.js';
 
-/** The first argument of a decorator of a parameter; undefined: it has no such decorator; null: without an argument. */
+/** Returns the first argument of the parameter's decorator `name`: null if it has none, undefined without that decorator. */
 export function parameterDecorator(parameter: ts.ParameterDeclaration, name: string): ts.Expression | null | undefined {
   const decorator = decoratorsOf(parameter).find(
     ({ expression }) =>
@@ -13,7 +14,7 @@ export function parameterDecorator(parameter: ts.ParameterDeclaration, name: str
   return ts.isCallExpression(decorator.expression) ? (decorator.expression.arguments[0] ?? null) : null;
 }
 
-/** Returns the class of a parameter if a validation pipe with a whitelist would take `eventId` away from it. */
+/** Returns the parameter's class if a `ValidationPipe` with `whitelist: true` would strip `eventId` from the payload. */
 export function findStrippedClass(
   fn: FunctionNode,
   { type }: ts.ParameterDeclaration,
@@ -52,7 +53,7 @@ function pipesIn(source: ts.SourceFile | null): readonly string[] {
   return found;
 }
 
-/** A class with decorators on its fields, and no field `eventId`; what it inherits counts. */
+/** True for a class with decorated members and no `eventId` field, counting inherited members. */
 function isValidatedWithout(context: CodemodContext, file: string, name: string): boolean {
   const fields = fieldsOf(context, file, name, 0);
   return fields.isDecorated && !fields.hasEventId;

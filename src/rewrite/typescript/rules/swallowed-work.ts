@@ -7,8 +7,8 @@ import { isUndoneWith } from './query-rules.js';
 import { ROLL_BACK_DELIVERY, swallowedText } from '../../engine/questions/subscribers.js';
 
 /**
- * A subscriber that catches an error and goes on is not given its message again, so nothing repeats what was rolled back.
- * Returns whether the owner wants that work kept.
+ * A subscriber that swallows an error gets no redelivery, so its rolled-back writes would be lost.
+ * Asks the user, and returns true if those writes should be committed anyway.
  */
 export function checkSwallowedWork(state: PlanState): boolean {
   const { span, steps, verdict } = state;
@@ -35,7 +35,7 @@ export function checkSwallowedWork(state: PlanState): boolean {
   return answer === 'keep';
 }
 
-/** Whether a step can fail while the database is well: a write, or a read that insists on a row. */
+/** True if a step can fail on a healthy database: a write, or a read such as `findOneOrFail()`. */
 function mayFail(step: Step): boolean {
   return isQuery(step) && (step.action === 'write' || /Or(?:Fail|Throw)\(/.test(step.node.getText()));
 }

@@ -1,4 +1,4 @@
-/** Decides whether work that nothing awaits starts after the commit, or is waited for. */
+/** Decides whether unawaited work is deferred until after the commit, or awaited by the scope. */
 import { findEventName } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -69,7 +69,7 @@ export function decideWait(state: PlanState, work: Detached): void {
   else verdict.decide(question);
 }
 
-/** Returns the background work that depends on a variable or a lookup that cannot follow the commit. The scope has to wait for it. */
+/** Returns the background calls that cannot be deferred past the commit, as they depend on a changing variable or a lookup. The scope must await them. */
 export function findUndeferrable(state: PlanState): readonly ts.Node[] {
   const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
   if (works.length === 0) return [];
@@ -78,7 +78,7 @@ export function findUndeferrable(state: PlanState): readonly ts.Node[] {
   return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
 }
 
-/** Returns the steps with each unawaited query that the event does not need as background work, unless the owner has chosen to wait. */
+/** Turns each unawaited query that is unrelated to the event into a background step, unless the user chose to wait for it. */
 export function withBackgroundQueries(state: PlanState): readonly Step[] {
   const { code, verdict } = state;
   let { steps } = state;
@@ -138,7 +138,7 @@ export function isUnaffectedRead(state: PlanState, step: QueryStep): boolean {
   );
 }
 
-/** Whether a promise is put into a field from which the span then awaits it. Otherwise the field could keep the error of a rollback. */
+/** True for `this.pending = load(); await this.pending`. Without that `await`, the field could keep a promise that a rollback rejected. */
 export function isAwaitedFromField({ frame, node }: Level): boolean {
   const { parent } = useOf(node).node;
   const variable = ts.isVariableDeclaration(parent) ? parent.name.getText() : null;
@@ -151,7 +151,7 @@ export function isAwaitedFromField({ frame, node }: Level): boolean {
   return findIn(frame.fn, isAwaited) !== undefined;
 }
 
-/** False if a table is not known. */
+/** True if `query` uses none of the tables of `others`. False if any table is unknown. */
 function sharesNoTable(state: PlanState, query: QueryStep, others: readonly QueryStep[]): boolean {
   const own = tablesOf(state, query);
   const isOther = (tables: readonly string[]): boolean =>

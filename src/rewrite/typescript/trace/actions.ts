@@ -1,4 +1,4 @@
-/** What the tracer needs to know of a function's code on any way that leads to it. It is read once for all findings. */
+/** Facts about a function's syntax that the tracer needs and that do not depend on the call path. Memoized across findings. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
@@ -33,7 +33,7 @@ export function isNewPromise(node: ts.Node): node is ts.NewExpression {
 
 export const actionsBelow = outlineOf(isAction, isDefinition);
 
-/** Returns the outermost actions of a node, which may be one itself. */
+/** Returns the outermost actions in a node, or the node itself if it is an action. */
 export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
   isDefinition(node) ? [] : isAction(node) ? [node] : actionsBelow(node),
 );
@@ -50,7 +50,7 @@ export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTe
   };
 });
 
-/** For a call that runs no function of the project directly. */
+/** Returns the tracer's facts about a call whose direct callee is not a project function. */
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
@@ -69,11 +69,11 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
 
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({
   isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),
-  /** One that changes when, or in which transaction, the function runs. */
+  /** The first decorator that changes when, or in which transaction, the function runs. */
   decorator: otherDecoratorsOf(fn).find(changesRun),
 }));
 
-/** The name of an event is no option of its listener. */
+/** True if a decorator changes timing or transaction. For `@OnEvent`, only the options count, not the event name. */
 function changesRun({ expression }: ts.Decorator): boolean {
   const isListener = ts.isCallExpression(expression) && expression.expression.getText() === 'OnEvent';
   const parts = isListener ? expression.arguments.slice(1) : [expression];

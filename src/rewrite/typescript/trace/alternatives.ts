@@ -1,3 +1,4 @@
+/** Evaluates an expression, such as a topic name, to the set of strings that it can be. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../editing/ast.js';
@@ -15,7 +16,7 @@ const MAX_ALTERNATIVES = 12;
 /** Returns each string that an expression can be, with `*` for a part that the source does not fix. */
 export function toPatterns(code: Code, given: Bound | null, depth = 0): readonly string[] {
   if (given === null || depth > MAX_DEPTH) return ['*'];
-  // With many lines like `topic = topic + suffix`, the ways to one part multiply.
+  // Memoized, because repeated `topic = topic + suffix` would otherwise take exponential time.
   return getOrMake(knownPatterns(code)(given.node, given.frame), depth, () => findPatterns(code, given, depth));
 }
 
@@ -45,7 +46,7 @@ function limited(patterns: readonly string[]): readonly string[] {
   return all.includes('*') || all.length > MAX_ALTERNATIVES ? ['*'] : all;
 }
 
-/** Returns all values of a function's own variable, or none if one of them is not a plain assignment. */
+/** Returns every value assigned to a local `let` variable, or none if any assignment is not a plain `name = value`. */
 function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
   const declaration = findVariable(name, name.text);
   const fn = declaration === null ? null : enclosingFunction(declaration);
@@ -95,7 +96,7 @@ function stepFrom(code: Code, { node, frame }: Bound, depth: number): Bound | nu
   return fieldOf(code, { node: owner.initializer, frame }, (element.propertyName ?? element.name).getText(), depth);
 }
 
-/** A subclass cannot give a private field another value, nor a static one that is read by the class's name. */
+/** Resolves a `private readonly` field read on `this`, or a `static readonly` one read on the class. No subclass can override these. */
 function classConstantOf(node: ts.PropertyAccessExpression): Bound | null {
   const owner = ts.findAncestor(node, ts.isClassLike);
   const member = owner?.members.filter(ts.isPropertyDeclaration).find(({ name }) => name.getText() === node.name.text);

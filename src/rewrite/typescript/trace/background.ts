@@ -1,4 +1,4 @@
-/** Work that a span starts and does not wait for. If it is not what publishes the event, it can start after the commit. */
+/** Detects work that a span starts but does not await. Unless it publishes the event, it can start after the commit. */
 import type { Finding, Publish, Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -12,18 +12,18 @@ import { isPublish, isQuery, isUnder, levelsOf, rangeOf, type Level, type Step }
 import { useOf } from './uses.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 
-/** Any other function may only keep its callback, as `tasks.push` and `stream.on` do. */
+/** Functions known to run their callback. Others may only store it, as `tasks.push` and `stream.on` do. */
 const STARTERS = /^(?:then|catch|finally|forEach|map|all|allSettled|setTimeout|setImmediate|nextTick|queueMicrotask)$/;
 
-/** Whether the way to a write or a publish leads through a node. */
+/** True if the call path to a write or a publish passes through `node`. */
 export function leadsTo(node: ts.Node, effect: Write | Publish): boolean {
   const range = rangeOf(node);
   return [effect, ...effect.path].some(({ span }) => isWithin(span, range));
 }
 
 /**
- * Whether a call, whose steps are `inner`, leaves queries running that the scope should not wait for: they come with a timer
- * or a remote call, or cannot be followed. So does a call of registered listeners.
+ * True if a call, whose steps are `inner`, starts queries that the scope should not await: they involve a timer or a
+ * remote call, or cannot be traced. A call of registered listeners also counts.
  */
 export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[], hasObstacle: boolean): boolean {
   const { node, frame } = call;
@@ -42,7 +42,7 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[]
   );
 }
 
-/** Such work may settle a promise that the span awaits, or be noted as started, which a rollback would make untrue. */
+/** True if the call may settle a promise that the span awaits, or shared state may mark it as started, which a rollback would falsify. */
 export function isReliedOn(call: Level): boolean {
   const { fn } = call.frame;
   const isShared = (target: ts.Expression): boolean =>
@@ -52,7 +52,7 @@ export function isReliedOn(call: Level): boolean {
   return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(notesStart);
 }
 
-/** Whether each event is still published, and still has a write to commit with, without a call. */
+/** True if, without `call`, every event is still published and still has a write to commit with. */
 export function isBesideEvents(call: ts.Node, findings: readonly Finding[]): boolean {
   return findings.every(
     ({ publish, writes }) => !leadsTo(call, publish) && writes.some((write) => !leadsTo(call, write)),

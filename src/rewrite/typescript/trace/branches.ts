@@ -4,7 +4,7 @@ import { findIn, isInside } from '../../../editing/ast.js';
 import { ancestorsOf, nodeIn, sharesLoop, type Frame, type Level } from './trace.js';
 import { countComparison } from './limits.js';
 
-/** Returns the two nodes of the innermost frame that both steps run in. */
+/** Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none. */
 export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
   countComparison(first.frame);
   for (let frame: Frame | null = first.frame; frame !== null; frame = frame.parent) {
@@ -18,7 +18,7 @@ export function meetingOf(first: Level, second: Level): readonly [Level, Level] 
   return null;
 }
 
-/** Whether the code shows that one run cannot reach a step after an earlier one. In doubt it can. */
+/** True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when unsure. */
 export function cannotFollow(first: Level, second: Level): boolean {
   if (sharesLoop(first, second)) return false;
   const meeting = meetingOf(first, second);
@@ -27,7 +27,7 @@ export function cannotFollow(first: Level, second: Level): boolean {
   return getOrMake(knownOrders(one.frame, one.node), other.node, () => excludes(one, other));
 }
 
-/** Many pairs of steps meet at the same two calls. */
+/** Memoizes `excludes`: many pairs of steps go through the same two call sites. */
 const knownOrders = oncePerPair((_frame: Frame, _first: ts.Node) => new Map<ts.Node, boolean>());
 
 function excludes(one: Level, other: Level): boolean {
@@ -44,7 +44,7 @@ function excludes(one: Level, other: Level): boolean {
   return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && leaves(node, other.node));
 }
 
-/** Whether every way out of a block, or of a statement that stands for one, goes past a node. */
+/** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */
 function leaves(block: ts.Node, node: ts.Node): boolean {
   if (ts.isReturnStatement(block) || ts.isThrowStatement(block)) return true;
   const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;

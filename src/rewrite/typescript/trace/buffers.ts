@@ -8,7 +8,7 @@ import type { Frame, PublishStep } from './trace.js';
 const FILLS = /^(?:push|unshift|add|set)$/;
 const DRAINS = /^(?:splice|shift|pop|clear|delete)$/;
 
-/** Returns a list or map that outlives the request, that a wrapper fills and drains, and from which a publish takes its messages. */
+/** Returns the array or map from which a publish takes its messages, if it outlives the request and is both filled and drained. */
 export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
   const seen = new Set<ts.Node>();
   const search = (root: ts.Node, at: Frame): ts.Node | null => {
@@ -31,7 +31,7 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     if (fn === null) return isBuffer(name.getSourceFile(), name.text) ? name : null;
     let own: Frame | null = at;
     while (own !== null && own.fn !== fn) own = own.parent;
-    // The variable of a factory that has returned.
+    // A closure variable of a factory function that has already returned.
     if (own === null) return isInRequest(fn, at) || !isBuffer(fn, name.text) ? null : name;
     const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
     if (holder === undefined || !ts.isVariableDeclaration(holder))
@@ -61,12 +61,12 @@ function givenTo(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
   return kind === 'call' ? site.arguments : [site.expression];
 }
 
-/** Whether a function is a callback within the frame's own. */
+/** True if `fn` is nested in the frame's function. */
 function isInRequest(fn: ts.Node, frame: Frame): boolean {
   return fn.pos >= frame.fn.pos && fn.end <= frame.fn.end;
 }
 
-/** An aggregate also collects events, but for one request. */
+/** True for the publisher's own class or a Nest class. An aggregate also collects events, but only for one request. */
 function isShared(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
   return (
     owner === ts.findAncestor(call, ts.isClassLike) || decoratorNames(owner).some((name) => NEST_CLASSES.test(name))

@@ -48,7 +48,7 @@ const COMBINATORS =
   /^(?:bluebird:(?:each|map|mapSeries|reduce|filter|try)|p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
 
 /**
- * On a joined pool, a callback's queries take part wherever they run. Tells how a package's awaited call runs the callback:
+ * Classifies how an awaited library call runs its callback, whose queries join the transaction on a joined pool:
  * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns null if the call is not awaited.
  */
 export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {
@@ -57,7 +57,7 @@ export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | un
   return COMBINATORS.test(`${module}:${methodOf(node)}`) || isOwnLimiter(node) ? 'awaited' : 'unknown';
 }
 
-/** A limiter that the function makes for itself serves no other request. */
+/** True for a local `const limit = pLimit(…)` or `new PQueue(…)`, which no other request shares. */
 function isOwnLimiter({ expression }: ts.CallExpression): boolean {
   const callee = unwrap(expression);
   const name = ts.isPropertyAccessExpression(callee) && callee.name.text === 'add' ? callee.expression : callee;
@@ -70,7 +70,7 @@ function isOwnLimiter({ expression }: ts.CallExpression): boolean {
   );
 }
 
-/** Whether a call puts its one argument on a list that this request has made. */
+/** True for `list.push(x)` where `list = []` is declared in a function on the current call stack. */
 export function fillsOwnList(node: ts.CallExpression, frame: Frame): boolean {
   const name = /^([\w$]+)\.push$/.exec(node.expression.getText())?.[1];
   const list = name === undefined || node.arguments.length !== 1 ? null : findVariable(node, name);

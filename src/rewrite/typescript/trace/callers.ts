@@ -13,7 +13,7 @@ import { fileOf } from './trace.js';
 /** A caller that opens a transaction and hands it to the handler, directly or through other functions. */
 export interface TransactionCaller {
   readonly fn: FunctionNode;
-  /** The call that opens the transaction, or the variable that holds it; and the call that hands it on. */
+  /** The call that opens the transaction (or the variable that holds it), then the call that passes it on. */
   readonly anchors: readonly ts.Node[];
 }
 

@@ -4,7 +4,7 @@ import { findBusRewriter } from '../stacks/buses.js';
 import type { Code } from './code.js';
 import type { Frame, PublishStep, Step } from './trace.js';
 
-/** Reads a publish on a known client. `node` is the call itself, or the `captureCall` around it. */
+/** Returns the step for a publish on a known broker client, or null. `node` is the call itself, or the `captureCall` around it. */
 export function findClientPublish(
   code: Code,
   call: ts.CallExpression,

@@ -1,3 +1,4 @@
+/** Rebuilds the expression that creates a handler's broker client, for use in a generated route file. */
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
@@ -14,7 +15,7 @@ export const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Com
 const MAX_DEPTH = 6;
 
 /**
- * Returns an expression that gives the same client in a route file, or null if there is none. It may use imports, exported
+ * Returns an expression that yields the same client in a route file, or null if there is none. It may use imports, exported
  * constants, and `find(token)` for what Nest injects. The handler's file imports the route, so the route cannot import it.
  */
 export function findClientSource(code: Code, client: ts.Expression, handlerFile: string): ClientSource | null {
@@ -98,7 +99,7 @@ function inPlaceOf(node: ts.Node, text: string): string {
   return ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText() ? `${node.getText()}: ${text}` : text;
 }
 
-/** A second object made in the same way is as good as the first, unless the code also sets that one up. */
+/** True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`. */
 function isSelfContained(reference: ts.Expression, value: ts.Expression): boolean {
   if (findIn(value, ts.isCallOrNewExpression) === undefined) return true;
   const members = new Set<string>();
@@ -145,7 +146,7 @@ function assignmentsTo(field: ts.PropertyAccessExpression): readonly ts.Expressi
   return values;
 }
 
-/** Returns what Nest injects a member by: the argument of `@Inject`, or the class of a parameter without decorators. */
+/** Returns a member's Nest injection token: the argument of `@Inject`, or the type of an undecorated parameter. */
 export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
   const [decorator, other] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
   if (decorator === undefined)
@@ -157,7 +158,7 @@ export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration
   return token === undefined || ts.isCallExpression(token) ? null : token;
 }
 
-/** Returns how another file gets what a name means at the top of this one. */
+/** Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported. */
 export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
   return getOrMake(knownImports(code.project, source), name, () => findImport(code, source, name));
 }

@@ -16,8 +16,8 @@ const classesOf = oncePerService((code: Code, _key: null): readonly Class[] =>
 );
 
 /**
- * Returns the argument of `@Inject` behind a field, once for each class that its object may have. It follows the field through
- * constructors, `super(…)` and `new`. An entry is null where the source does not tell.
+ * Returns the `@Inject` token of a field, once per possible class of the receiver. Follows the field through
+ * constructors, `super(…)` and `new`. An entry is null if the token cannot be determined.
  */
 export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.Expression | null)[] {
   const { node, frame } = follow(code, client);
@@ -36,7 +36,7 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
   return tokens.length === 0 ? [null] : tokens;
 }
 
-/** Returns the most specific class that the calls on the way give `this`, and the `new` that made it, if one of them shows that. */
+/** Infers the most specific class of `this` from the call stack, and the `new` expression that created it, if visible. */
 function receiverOf(
   code: Code,
   owner: Class,
@@ -71,7 +71,7 @@ function receiverOf(
 
 type Member = ts.ParameterDeclaration | ts.PropertyDeclaration;
 
-/** Returns what gives a field its value: a property, or a parameter of the constructor that runs first. */
+/** Returns the declaration that supplies a field's value: a property, or a parameter of the most derived constructor. */
 function sourceOf(lineage: readonly Class[], field: string): Member | null {
   const assigned = lineage.flatMap((each) => assignmentsTo(each, field));
   const declared = lineage
@@ -157,7 +157,7 @@ export function subclassesOf(code: Code, base: Class): readonly Class[] {
   return classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base));
 }
 
-/** Behind a barrel file, a class is found if it is the only one of its name. */
+/** Resolves an identifier to a class. Behind a barrel file, this works only if the class name is unique. */
 export function classNamed(code: Code, name: ts.Node): Class | undefined {
   if (!ts.isIdentifier(name)) return undefined;
   const declaredIn = (source: ts.SourceFile | null, text: string): Class | undefined =>

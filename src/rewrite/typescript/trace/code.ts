@@ -62,7 +62,7 @@ export class Code {
   /** Whether queries take part in the transaction without an edit, because the service's pool is joined. */
   readonly isJoined: boolean;
 
-  /** The same object for all instances that give the same answers. */
+  /** Cache key for `oncePerView`, shared by all instances with the same project, analysis and settings. */
   readonly view: object;
 
   /** Returns the innermost function around a span. */
@@ -71,7 +71,7 @@ export class Code {
   private readonly resolve: (node: ts.Node) => ResolvedCall | null;
   private readonly generatedFolders: readonly string[];
 
-  /** Only a scope can use the join. */
+  /** `hasScope`: whether the rewrite opens a scope. Without one, a joined pool has no effect. */
   constructor(
     readonly context: CodemodContext,
     hasScope = false,

@@ -7,7 +7,7 @@ import { effectsOf, isOnOwnData } from './outside-effects.js';
 import { isPublish, isQuery, type Frame, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
-/** Returns the steps that stand for a call. One that neither queries nor publishes is a single step. */
+/** Merges the inner steps of a call that neither queries nor publishes into one external step. Other calls keep theirs. */
 export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpression, frame: Frame): readonly Step[] {
   if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);

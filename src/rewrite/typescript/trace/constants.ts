@@ -5,7 +5,7 @@ import type { Code } from './code.js';
 import { fileOf, type Frame } from './trace.js';
 import { topLevel } from './top-level.js';
 
-/** An expression, and the activation that gives its parameters their values. */
+/** An expression, and the call frame that binds its parameters to arguments. */
 export interface Bound {
   readonly node: ts.Expression;
   readonly frame: Frame | null;
@@ -42,7 +42,7 @@ export function follow(code: Code, { node: written, frame }: Bound, depth = 0): 
 
 export function propertyOf(code: Code, object: Bound, name: string, depth = 0): Bound | null {
   const { node, frame } = follow(code, object, depth);
-  // A command of the AWS SDK is made from its input.
+  // `new SendMessageCommand({ … })` of the AWS SDK: read the property from its input.
   const literal = ts.isNewExpression(node) && /Command$/.test(node.expression.getText()) ? node.arguments?.[0] : node;
   if (literal !== undefined && ts.isObjectLiteralExpression(literal)) {
     const property = literal.properties.findLast((each) => ts.isSpreadAssignment(each) || each.name.getText() === name);

@@ -1,4 +1,4 @@
-/** Branches of a helper that the constant arguments of one call rule out. They are neither judged nor edited for that call. */
+/** Finds the branches of a helper that a call site's constant arguments rule out. They are not checked or edited for that call. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap } from '../../../editing/ast.js';
@@ -8,7 +8,7 @@ import { methodOf } from './external-calls.js';
 import { parameterOf } from './function-values.js';
 import type { Frame } from './trace.js';
 
-/** A node runs only if `test` is truthy, or falsy. With `cases`, only if it is one of them. */
+/** A guard of a node: `test` must be truthy or falsy, as `holds` says, or equal one of `cases`. */
 type Condition = { readonly test: ts.Expression } & (
   { readonly holds: boolean } | { readonly cases: readonly ts.Expression[] }
 );
@@ -66,7 +66,7 @@ function constantOf(written: ts.Expression, frame: Frame): Constant {
     : null;
 }
 
-/** Only a call by the function's own name is certain to pass its arguments as they stand. */
+/** Returns the constant passed for a parameter. Only a direct call by name is certain to pass its arguments unchanged. */
 function argumentFor(name: ts.Expression, { fn, site, parent, kind }: Frame): Constant {
   const parameter = parameterOf(name);
   if (parameter?.parent !== fn || kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site))

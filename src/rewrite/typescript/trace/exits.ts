@@ -8,7 +8,7 @@ import { isContinuation } from './uses.js';
 
 export type Exit = ts.ReturnStatement | ts.BreakOrContinueStatement;
 
-/** Returns each `return`, `break` and `continue` that leaves some statements of a function. */
+/** Returns each `return`, `break` and `continue` of `fn` that jumps out of `statements`. */
 export function findExits(fn: FunctionNode, statements: readonly ts.Node[]): readonly Exit[] {
   const exits: Exit[] = [];
   const visit = (node: ts.Node): void => {
@@ -45,7 +45,7 @@ export function returnsPromise(code: Code, exit: Exit): boolean {
   return ts.isReturnStatement(exit) && exit.expression !== undefined && mayBePromise(code, exit.expression, []);
 }
 
-/** `helpers` are the functions that were followed to get here. What one of them passes on unseen may be a promise. */
+/** `helpers` are the functions followed so far. Inside one, a value of unknown origin may be a promise. */
 function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly ts.Node[]): boolean {
   const node = unwrap(expression);
   const test = (inner: ts.Expression): boolean => mayBePromise(code, inner, helpers);

@@ -26,7 +26,7 @@ const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
 const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
 
-/** Returns how a call outside the project reaches beyond the process, or null if it does not. */
+/** Classifies a library call by its effect outside the process, such as 'timer' or 'broker'. Returns null if it has none. */
 export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
   const text = node.expression.getText();
   const method = methodOf(node);
@@ -36,7 +36,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
-  // A row whose model the analysis has lost track of.
+  // A method of a row whose model the analysis could not determine.
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
@@ -56,7 +56,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text|arrayBuffer|blob)$/.test(method) && node.arguments.length === 0;
-  // The owner is asked about the request.
+  // `response.json()` needs no question: the user is already asked about the HTTP request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
   const isIteratorOrUpload =
@@ -71,7 +71,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
 }
 
-/** The timer that aborts a slow request does nothing by itself. */
+/** True for `setTimeout(() => controller.abort(), ms)`, which has no external effect of its own. */
 function isTimeLimit(node: ts.Node): boolean {
   return /^setTimeout\(\s*\(\) => [{\s]*\w+\.abort\(\)[;\s}]*,/.test(node.getText());
 }
@@ -105,7 +105,7 @@ function isAwaitedLater({ parent }: ts.CallExpression): boolean {
   );
 }
 
-/** Whether a callback returns a call's result to a list's method that takes it as a value, and not as a promise. */
+/** True if a callback returns the call's result to an array method that uses it as a plain value, as in `list.filter(x => check(x))`. */
 export function isListValue(call: ts.Node): boolean {
   const fn = enclosingFunction(call);
   const own = useOf(call);
@@ -132,7 +132,7 @@ export function isListValue(call: ts.Node): boolean {
   );
 }
 
-/** An HTTP client sends its request wherever the promise goes. A chain counts at its last call. */
+/** True for an HTTP call such as `axios.get(…)`, which is sent even if not awaited. In a chain, only the last call counts. */
 function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boolean {
   return (
     call?.callee.kind === 'external' &&
@@ -142,7 +142,7 @@ function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boo
   );
 }
 
-/** In `const response = await client.get()`, that is no response to this request. */
+/** True if the receiver holds an awaited result, as in `const response = await client.get()`, so it is not the handler's own response. */
 function isAwaitedResult(call: ts.CallExpression): boolean {
   const name = /^\w*/.exec(call.getText())?.[0] ?? '';
   const variable = findVariable(call, name);
@@ -156,12 +156,12 @@ const WRAPPERS =
   /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
 const MAX_ASSIGNMENTS = 4;
 
-/** True for a package whose results, too, only compute in the process. */
+/** True for a package that has no external effects, and whose return values have none either. */
 export function isInProcess(name: string): boolean {
   return inProcessPackages.test(name) && !WRAPPERS.test(name);
 }
 
-/** Whether a value is made from nothing but a package that computes in the process, such as one that `import()` loads. */
+/** True if a value comes only from `import()` or `require()` of a package without external effects. */
 function isOfLocalModule(written: ts.Expression, depth: number): boolean {
   const node = unwrap(written);
   if (ts.isAwaitExpression(node) || ts.isPropertyAccessExpression(node)) return isOfLocalModule(node.expression, depth);
@@ -178,12 +178,12 @@ function isOfLocalModule(written: ts.Expression, depth: number): boolean {
   return values.length > 0 && values.every((value) => isOfLocalModule(value, depth + 1));
 }
 
-/** Whether a call outside the project is there to throw. */
+/** True for a library call whose purpose is to throw, such as `assert(…)` or `ctx.throw(…)`. */
 export function isAssertion({ expression }: ts.CallExpression): boolean {
   return /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(expression.getText());
 }
 
-/** Whether a call resolves a promise whose executor holds the span, so that the handler's caller goes on. */
+/** True for `resolve(…)` of a `new Promise` that encloses the span: it lets the handler's caller continue. */
 export function answersCaller({ expression }: ts.CallExpression, frame: Frame): boolean {
   const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
@@ -208,7 +208,7 @@ function isLocalMutation({ expression }: ts.CallExpression, method: string): boo
   return MUTATORS.test(method) || (isOnVariable && !isStore && /^(?:set|add|delete|clear)$/.test(method));
 }
 
-/** An unresolved call that is returned counts if its function may return a promise and it is not on a plain value. */
+/** Guesses whether a returned, unresolved call yields a promise, from the function's return type and the method name. */
 function mayReturnPromise(node: ts.CallExpression): boolean {
   const fn = enclosingFunction(node);
   if (fn?.type !== undefined && !isAsync(fn) && !/Promise|Observable|any/.test(fn.type.getText())) return false;

@@ -13,13 +13,13 @@ export interface Detached extends Level {
   readonly callback?: ts.Node;
 }
 
-/** What becomes of a step's promise, error and result on the way up to the span. */
+/** How a step's promise, error and result propagate up the call stack to the span. */
 export interface Flow {
   /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, the callback of `forEach` or `map`, or the body of a listener. */
   readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
-  /** Whether the code that started the step goes on without it. */
+  /** Whether the code that started the step continues without awaiting it. */
   readonly isUnawaited: boolean;
   /** The `try` statements and calls that swallow its error, innermost first. */
   readonly swallowers: readonly Level[];
@@ -42,7 +42,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let isUnawaited = false;
   let isPromise = startsAsPromise;
   let hasResult = true;
-  /** The promise is that of running work. `waitFor` would start a lazy query. */
+  /** Whether the work has already started. `waitFor` would start a lazy query. */
   let isRunning = 'isLazy' in step && step.isLazy === false;
   let gathered: Use | null = null;
   for (const level of levelsOf(step)) {
@@ -69,7 +69,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     isRunning = frame.fn.asteriskToken === undefined && (isRunning || isAsync(frame.fn));
     const isLeft = isPromise && kind !== 'awaited' && kind !== 'returned';
     isUnawaited ||= isLeft;
-    // Past the place where it is left, an error no longer reaches anybody.
+    // Once the promise is dropped, its error no longer propagates.
     isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !RUNS_AT_ONCE.has(frame.kind);
     if (frame.parent === null || frame.site === null) continue;
     const site = { frame: frame.parent, node: frame.site };
@@ -103,7 +103,7 @@ function gatheredAfter({ fn, site, parent }: Frame, use: Use): Use | null {
   return later !== null && /^(?:awaited|returned)$/.test(kindIn(parent, later)) ? later : null;
 }
 
-/** Other requests can get at such a promise. */
+/** True if a promise is stored in a field or a collection, where other requests can reach it. */
 function isKeptInField({ parent }: ts.Node): boolean {
   if (ts.isCallExpression(parent))
     return /^(?:set|add)$/.test(methodOf(parent)) || /^this\.\w+\.push\(/.test(parent.getText());
@@ -130,7 +130,7 @@ export function isForEach(site: ts.Expression | null): boolean {
 
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
 
-/** What follows the returned part of a chain gets the result or the error of the whole scope. */
+/** Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole scope's result or error. */
 function endAt(chain: ts.Node | undefined, use: Use): Use {
   if (chain === undefined || !isInside(chain, use.node)) return use;
   return { ...use, kind: 'returned', node: chain, swallowers: use.swallowers.filter((each) => isInside(each, chain)) };

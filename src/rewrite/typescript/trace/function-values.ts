@@ -1,4 +1,4 @@
-/** Which functions a callee or an argument stands for in one activation. */
+/** Resolves a callee or an argument to the functions that it can be in one call frame. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
@@ -25,7 +25,7 @@ export const parameterOf = oncePerObject((given: ts.Expression): ts.ParameterDec
   return declaration !== null && ts.isParameter(declaration) ? declaration : null;
 });
 
-/** Whether an expression is a parameter without a default that the call on the way here leaves out. */
+/** True for `undefined`, `null`, or a parameter without a default that the current call site omits. */
 export function isOmitted(code: Code, given: ts.Expression, frame: Frame): boolean {
   const { node, frame: holder } = follow(code, { node: given, frame });
   const parameter = parameterOf(node);
@@ -40,7 +40,7 @@ export function isOmitted(code: Code, given: ts.Expression, frame: Frame): boole
   );
 }
 
-/** Narrows the functions that the analysis lists for a call, over all its callers, to those that run on the way here. */
+/** Narrows a call's possible callees, which the analysis merges over all callers, to those of the current call stack. */
 export function calleesOf(
   code: Code,
   call: ts.CallExpression,
@@ -75,7 +75,7 @@ export function callsListeners(code: Code, call: ts.CallExpression, frame: Frame
   return calledBy(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
 }
 
-/** Any other callee, such as an element of a list of listeners, may be each function that was ever put there. */
+/** True if the callee comes from a caller's argument. Any other, such as an element of a listener list, may be any function ever stored there. */
 function comesFromCaller(code: Code, callee: ts.Expression, frame: Frame): boolean {
   let base = follow(code, { node: callee, frame }).node;
   while (ts.isPropertyAccessExpression(base) || ts.isElementAccessExpression(base)) base = unwrap(base.expression);

@@ -12,7 +12,7 @@ import { explicitExports } from '../../../generate/code/table-code.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 
-/** Returns the specifier of a generated file. That of an entry is its folder, where that resolves to it. */
+/** Returns the import specifier of a generated file. Drops `/index`, unless a file named like the folder would shadow it. */
 export function generatedSpecifier(project: Project, source: ts.SourceFile, from: string, target: string): string {
   const full = specifierOf(project, from, target, source).replace(/\.js\.js$/, '.js');
   const specifier = isCommonJs(source) ? full.replace(/\.js$/, '') : full;
@@ -21,14 +21,14 @@ export function generatedSpecifier(project: Project, source: ts.SourceFile, from
   return isHidden ? specifier : specifier.replace(/(?<=\/.*\w)\/index$/, '');
 }
 
-/** Returns the edit that adds exports to a service's entry. The set-up writes one that is missing. */
+/** Returns the edit that adds exports to a service's entry file. A missing entry file is left to the setup. */
 export function entryEdits(workspace: Workspace, service: ServiceConfig, wanted: readonly Exported[]): Edit[] {
   return planEntry(workspace, service, wanted).flatMap(({ file, before, after }) =>
     before === null || after === null ? [] : { file, start: 0, end: before.length, text: after },
   );
 }
 
-/** The first rewrite in the explicit form brings that form's functions. */
+/** Adds the support files and exports that the explicit form needs, which its first rewrite in a service creates. */
 export function withExplicitCode(
   result: CodemodResult,
   { workspace, service, tables }: CodemodContext,

@@ -16,8 +16,8 @@ const CHANGES =
 const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
 /**
- * Returns the query of a call on an object whose type the analysis does not know, such as a model that is loaded by a
- * package, if its method is one of the service's ORM. The owner confirms it. `enlist` leaves any other object as it is.
+ * Infers a query from a call on a receiver of unknown type, such as a model that a package loads, if the method name
+ * belongs to the service's ORM. The user confirms the guess. `enlist` leaves any other object unchanged.
  */
 export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);

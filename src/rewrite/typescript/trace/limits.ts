@@ -1,9 +1,9 @@
-/** Bounds on the work for one span. They count only what no cache saves, so they hold the same in any order of findings. */
+/** Limits on the work for one span. Only work that no cache can skip is counted, so the order of findings does not matter. */
 import { oncePerObject } from '../../../core/memo.js';
 import { refuse } from '../../engine/refusal.js';
 import { describe, type Frame } from './trace.js';
 
-/** Calls, `await`s and `throw`s, each once for every way that leads to it. */
+/** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
 /** Pairs of steps whose order is worked out. */
 const MAX_COMPARISONS = 500_000;

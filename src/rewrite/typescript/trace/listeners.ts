@@ -11,7 +11,7 @@ export function isEmit(code: Code, node: ts.Node): node is ts.CallExpression {
   return isOfEventEmitter2(code, node, 'emit') && ts.isExpressionStatement(node.parent);
 }
 
-/** Returns how the promise of an async listener reaches the call that emits, or can be made to. */
+/** Returns the frame kind for the listeners of an emit call, by whether their promises reach that call or can be made to. */
 export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
   if (isEmit(code, node)) return 'call';
   if (!isOfEventEmitter2(code, node, 'emitAsync')) return 'listener';
@@ -49,7 +49,7 @@ function isOfEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
   return callee?.kind === 'external' && /^(?:eventemitter2|@nestjs\/event-emitter)$/.test(callee.module);
 }
 
-/** An emitter drops the promise of its listener. Tells whether the listener of a level can hand it to `waitFor` itself. */
+/** True if the level's listener can pass its own promise to `waitFor`. The emitter would drop that promise. */
 export function isTrackableListener(level: Level): boolean {
   const { kind, fn } = level.frame;
   return (

@@ -24,7 +24,7 @@ export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
     .some((each) => isFunctionNode(each) && usesDatabase(code, each));
 }
 
-/** An awaited call has run its callback already, and a worker or server runs its own for messages, not for its caller. */
+/** True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or server runs it per message. */
 function keepsCallback(made: ts.CallExpression | ts.NewExpression): boolean {
   return !ts.isAwaitExpression(made.parent) && !/Worker|Consumer|Server|\.map$/.test(made.expression.getText());
 }

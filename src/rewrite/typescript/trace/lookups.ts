@@ -36,7 +36,7 @@ export function usesCache(code: Code, step: ExternalStep): boolean {
   return callsOf(step).some((call) => isOnCache(code, call));
 }
 
-/** The result of an effect, such as a payment, is still true after the commit. That of a read may not be. */
+/** True if an external step only reads. A read may be stale after the commit, unlike the result of an effect such as a payment. */
 function isRead(code: Code, step: ExternalStep): boolean {
   const reads = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
@@ -46,7 +46,7 @@ function isRead(code: Code, step: ExternalStep): boolean {
   return step.role === 'other' && (reads(step.node) || step.parts?.every(reads) === true);
 }
 
-/** A cache in memory answers at once, so its reads are no steps. */
+/** True if `call` reads an in-memory cache. Such reads are synchronous, so the trace has no steps for them. */
 function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): boolean {
   const receiverOf = ({ expression }: ts.CallExpression): string | null =>
     ts.isPropertyAccessExpression(expression) ? expression.expression.getText() : null;
@@ -62,13 +62,13 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
   );
 }
 
-/** Returns the reads that decide a call, in its own function and in those that lead to it, innermost first. */
+/** Returns the reads that an external call depends on, in its own function and in its callers, innermost first. */
 export function findLookups(code: Code, steps: readonly Step[], step: ExternalStep): readonly Level[] {
   const { externals } = indexOf(steps);
   const clears = callsOf(step).some((call) => DROP.test(wordsOf(call)) || isOnCache(code, call));
   return levelsOf(step).flatMap((level, depth, levels) => {
     const { frame, node } = level;
-    // A callback is decided by the list or the promise that it is given to.
+    // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
     const hasCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
     const inputs = !ts.isCallExpression(node) ? [] : hasCallback ? [node.expression] : clears ? node.arguments : [];
     return [...withSources([...conditionsOf(level), ...inputs], level)]

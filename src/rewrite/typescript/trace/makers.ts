@@ -1,3 +1,4 @@
+/** Traces an object back to the expressions that create it. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../editing/scope.js';
@@ -12,8 +13,8 @@ import { fileOf } from './trace.js';
 const MAX_DEPTH = 6;
 
 /**
- * Returns every expression that can make an object. It follows variables, fields, the parameters of constructors and the results
- * of the project's functions. Where the source does not show all values, the list has the expression at which the search ended.
+ * Returns every expression that may create an object. Follows variables, fields, constructor parameters and the return values
+ * of project functions. Where not all values are visible, the result holds the expression at which the search stopped.
  */
 export function makersOf(code: Code, given: Bound, depth = 0): readonly Bound[] {
   const value = followFurther(code, given);
@@ -23,7 +24,7 @@ export function makersOf(code: Code, given: Bound, depth = 0): readonly Bound[] 
   return next.flatMap((node) => makersOf(code, { node, frame }, depth + 1));
 }
 
-/** Returns the call that `new` ends in, and its first argument: for a subclass in the project, that is its `super(…)`. */
+/** Returns the library constructor that a `new` finally calls, and its first argument. Follows `super(…)` through project subclasses. */
 export function baseCallOf(
   code: Code,
   made: ts.CallExpression | ts.NewExpression,
@@ -103,14 +104,14 @@ const assignmentsOf = oncePerService((code, field: string) =>
   ),
 );
 
-/** Returns the parameter of a constructor that a name stands for, unless it is assigned. */
+/** Returns the constructor parameter that an identifier refers to, or null if it is reassigned. */
 function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
   const found = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   if (found === null || !ts.isParameter(found) || !ts.isConstructorDeclaration(found.parent)) return null;
   return found.dotDotDotToken || assignedNames(found.parent).has(node.getText()) ? null : found;
 }
 
-/** A class that is decorated, extended, renamed or passed on can be constructed where the source does not show it. */
+/** Returns the arguments for a constructor parameter at every `new`. Undefined means unknown: the class is decorated, extended, renamed or passed on. */
 function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly Step[] {
   const owner = parameter.parent.parent;
   if (!ts.isClassDeclaration(owner) || owner.name === undefined || decoratorsOf(owner).length > 0) return [undefined];

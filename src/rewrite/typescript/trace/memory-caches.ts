@@ -25,7 +25,7 @@ export const clearedBy = oncePerObject((node: ts.Node): string | null => {
   return isShared ? holder : null;
 });
 
-/** Returns the functions that put something into what a node clears, and that read the database without writing. They make it a cache of rows. */
+/** Returns the functions that fill the object that `eviction` clears, and read the database without writing. Any such function makes it a row cache. */
 export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
   const holder = clearedBy(eviction) ?? '';
   const fills = (node: ts.Node): boolean =>

@@ -10,7 +10,7 @@ import { findInSources, oncePerService } from './sources.js';
 
 const MAX_DEPTH = 6;
 
-/** Whether a value comes from the definition of a model, or is the connection, as opposed to a row. In doubt it does not. */
+/** True if a value is a model or the connection, rather than a row. False when unsure. */
 export function isModel(code: Code, value: ts.Node, depth = 0): boolean {
   const ends = depth > MAX_DEPTH ? [] : endsOf(code, value);
   return ends.length > 0 && ends.every((end) => isDefinition(code, end, depth + 1));
