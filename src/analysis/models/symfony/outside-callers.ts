@@ -1,3 +1,4 @@
+/** Finds PHP methods that a library, a template or configuration may call, so that not all their callers are known. */
 import type { FunctionRef } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
@@ -16,12 +17,12 @@ import { eventState } from './event-dispatcher.js';
 import { libraryTypeOf } from './library-types.js';
 import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.js';
 
-/** Types of libraries that call nothing after a write of their own, or whose calls are modelled. */
+/** Library types that are modelled, or that never call project code after a write of their own. */
 const KNOWN_TYPE =
   /^[^\\]*$|Trait$|AwareInterface$|^Symfony\\Component\\(?:Console|Scheduler|Messenger\\Handler)\\|\\(?:AbstractController|AbstractFOSRestController|ServiceSubscriberInterface|ResetInterface)$|^Symfony\\Bundle\\FrameworkBundle\\(?:Controller|Command)\\/;
 /** Interfaces whose only methods list the listeners. */
 const KNOWN_METHODS = /\\EventSubscriber(?:Interface)?$/;
-/** Attributes that are modelled, or that describe code and make nobody call it after a write. */
+/** Attributes that are modelled, or that only describe code and cause no call after a write. */
 const KNOWN_ATTRIBUTE =
   /^[^\\]*$|\\(?:AsEventListener|BeforeCommit)$|^Symfony\\(?:Component\\(?:Console|DependencyInjection|HttpKernel|Messenger|Routing|Scheduler|Security|Serializer|Validator)|Contracts\\Service|Bridge\\(?:Doctrine|Twig))\\|^(?:ApiPlatform|Doctrine|FOS\\RestBundle|Gedmo|JetBrains|JMS|Monolog|Nelmio|OpenApi|Sensio)\\/;
 const ENTRY_ATTRIBUTE = /\\(?:Route|AsCronTask|AsPeriodicTask|AsCommand)$/;
@@ -31,7 +32,7 @@ const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): Readon
 const handlersIn = oncePerObject((state: InterpreterState) => byFunction(messageHandlersOf(state)));
 const listenersIn = oncePerObject((state: InterpreterState) => byFunction(eventListenersOf(state)));
 
-/** Says who may call a method besides the callers that are followed. Null: there is no sign of one. */
+/** Returns a phrase that says who else may call a method, besides its analysed callers. Null if nothing suggests one. */
 export function findOutsideCaller(state: InterpreterState, { file, span }: FunctionRef): string | null {
   const fact = state.program.functionAt(span);
   if (fact == null || fact.classId === null || fact.parent !== null || fact.name === '__construct') return null;
@@ -46,7 +47,7 @@ export function findOutsideCaller(state: InterpreterState, { file, span }: Funct
     return listeners.map((each) => findDispatcher(state, each)).find((each) => each !== null) ?? null;
   if (handlersIn(state).has(key) || isSubscriber(state, { file, id: fact.id }) || isAction(fact)) return null;
   const [isCalled, isPublic] = [state.called.has(key), fact.isHidden !== true];
-  // `vendor` is not read, so a method counts as a library's if it says so, if the project does not call it, or if it may be of its interface.
+  // `vendor` is not read, so assume a library calls a method that overrides, has no caller, or may implement its interface.
   const type = !isCalled || overrides(fact) ? findLibraryType(state, ref) : findLibraryInterface(state, ref, fact);
   if (type !== undefined) return `may be called by the library of '${type}', which its class extends or implements`;
   const attribute = isPublic ? findLibraryAttribute(state, file, state.program.classFact(ref).decorators) : undefined;
@@ -112,7 +113,7 @@ function overrides({ name, decorators, body }: FunctionFact): boolean {
   );
 }
 
-/** Returns a library's type above a class, or above one that inherits its methods. */
+/** Returns a library type that the class, or one of its subclasses, extends or implements. */
 function findLibraryType(state: InterpreterState, ref: ClassRef): string | undefined {
   return [ref, ...state.program.concreteClasses({ kind: 'class', ...ref })]
     .flatMap((each) => [...ancestorsOf(state, each).values()])

@@ -1,3 +1,4 @@
+/** Records the message classes passed at each call site, such as `OrderPlaced` in `$port->publish(new OrderPlaced())`. */
 import { getOrMake } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { union } from '../../domain/values.js';
@@ -11,7 +12,7 @@ import { messageClassesOf } from './routing.js';
 
 const passed = modelState(() => ({ isNeeded: false, classes: new Map<string, Set<string>>() }));
 
-/** A broker's own client is given bytes, so the message's class shows only where the project's port is called. */
+/** Turns recording on if the project imports a broker client. That takes bytes, so only the call of its wrapper shows the class. */
 export function watchPorts(state: InterpreterState): void {
   passed(state).isNeeded = [...state.program.importedModules()].some((name) =>
     /^(?:amqp|enqueue)/.test(libraryTypeOf(name) ?? ''),
@@ -25,7 +26,7 @@ export function notePassedClasses(state: InterpreterState, frame: Frame, call: C
     known.add(name);
 }
 
-/** Returns the classes of the objects that a call was given. */
+/** Returns the classes of the arguments recorded at a call site. */
 export function classesPassedAt(state: InterpreterState, span: Span): readonly string[] {
   return [...(passed(state).classes.get(spanKey(span)) ?? [])].sort();
 }

@@ -4,7 +4,7 @@ import { BROKER_METHODS } from './brokers.js';
 import { isMailSender, libraryTypeOf } from './library-types.js';
 import { MAIL_METHODS } from './mails.js';
 
-/** Returns the names of the methods that can publish, in a project that names these classes. None if it has nothing to publish to. */
+/** Returns the method names that can publish, given the project's imports. Empty without Messenger or a broker client. */
 export function publishingMethods(
   imported: ReadonlySet<string>,
   applications: readonly SymfonySettings[],

@@ -1,3 +1,4 @@
+/** Resolves the classes of a Symfony Messenger message and the transports that they are routed to. */
 import type { MessengerSettings } from '../../../ir/symfony-settings.js';
 import { alternatives, UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -20,7 +21,7 @@ export interface MessageClass {
   readonly name: string;
   readonly value: Value;
   readonly ancestors: ReadonlyMap<string, Ancestor>;
-  /** It is only one of the classes that a declared type allows. */
+  /** True if the class is only inferred, as one of those that a declared type allows. */
   readonly isGuess: boolean;
 }
 
@@ -40,7 +41,7 @@ export function messageClassesOf(state: InterpreterState, file: string, message:
   return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
 }
 
-/** Returns what a method of a message gives the library that asks it during a call. */
+/** Returns the result of calling a message's method without arguments, as a library does during `call`. */
 export function answerOf(
   state: InterpreterState,
   frame: Frame,
@@ -82,7 +83,7 @@ function attributeTransports(state: InterpreterState, { declaration }: Ancestor)
   );
 }
 
-/** Returns where a transport takes a message. One whose DSN is not known is taken for a broker. */
+/** Classifies a transport as synchronous, a broker or the same database. An unknown DSN counts as a broker. */
 export function destinationOf(
   { transports }: MessengerSettings,
   name: string | null,

@@ -45,7 +45,7 @@ const receivesFromOthers = oncePerObject(({ messenger: { transports, routing } }
   ),
 );
 
-/** Whether any code but handlers and serializers names the message's class. */
+/** True if a file other than the message's handlers and serializers imports its class. */
 function isSentHere(state: InterpreterState, { subject }: Listener): boolean {
   const handlers = new Set(
     messageHandlersOf(state)

@@ -1,3 +1,4 @@
+/** Computes the Symfony service tags of a class, which register it as a handler or listener. */
 import { getOrMake, oncePerText } from '../../../core/memo.js';
 import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { DecoratorFact, Expression } from '../../../ir/facts.js';

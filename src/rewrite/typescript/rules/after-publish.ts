@@ -1,4 +1,4 @@
-/** Code that follows a publish in the span now runs before the message is sent. */
+/** Rules for code that follows a publish in the span. After the rewrite, it runs before the message is sent. */
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { covers } from '../trace/span.js';
@@ -29,7 +29,7 @@ export function checkExpectations({ code, span, steps, verdict }: PlanState): vo
   }
 }
 
-/** Refuses a loop that sleeps and reads after a publish. Its queries keep the scope from committing early, too. */
+/** Refuses a loop that sleeps and polls the database after a publish. Its queries also prevent an early commit. */
 export function checkPolling(state: PlanState): void {
   const { steps, verdict } = state;
   const sleeps = (step: Step): boolean =>

@@ -5,7 +5,7 @@ import { walk, type FunctionNode } from '../../../editing/ast.js';
 import { findReachableNodes } from '../../../editing/reachable.js';
 import { isTestFile, projectOf, type Project } from '../../../editing/project.js';
 
-/** Unless it is told otherwise, Nest has RabbitMQ forget a message when it hands it out. An inbox cannot bring that back. */
+/** Warns if a Nest RabbitMQ server lacks `noAck: false`. The broker then drops a message on delivery, which no inbox can undo. */
 export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly string[] {
   const project = projectOf(workspace);
   const isOwn = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);
@@ -23,7 +23,7 @@ export function noAckNote(subscriber: FunctionNode, { workspace, service }: Code
   ];
 }
 
-/** Where the options cannot be followed, a subscriber that never acknowledges tells that `noAck` is on. */
+/** Fallback if no server's options resolve: returns a file that probably leaves `noAck` on, e.g. as the subscriber never acks. */
 function guessServer(subscriber: FunctionNode, { workspace }: Project, files: readonly string[]): string | undefined {
   const textOf = (file: string): string => workspace.read(file) ?? '';
   const makesServer = (file: string): boolean => /\b(?:create|connect)Microservice\b/.test(textOf(file));
@@ -35,7 +35,7 @@ function guessServer(subscriber: FunctionNode, { workspace }: Project, files: re
   );
 }
 
-/** Returns the servers for RabbitMQ that a file makes, following their options into other files and libraries. */
+/** Returns the RabbitMQ servers that a file creates, resolving their options across files and libraries. */
 function serversIn(
   project: Project,
   file: string,

@@ -9,7 +9,7 @@ import { describe, isBeforeThrow, isInFailurePath, levelsOf, type ExternalStep }
 import { indexOf } from '../trace/step-index.js';
 import { AFTER_COMMIT, backgroundText } from '../../engine/questions/calls.js';
 
-/** Work with queries that nothing waits for would run partly inside the transaction and partly after it. */
+/** Defers an unawaited call that queries until after the commit, or refuses. It would otherwise outlast the transaction. */
 export function placeBackgroundWork(
   state: PlanState,
   step: ExternalStep,
@@ -34,7 +34,7 @@ export function placeBackgroundWork(
     choices: [{ ...AFTER_COMMIT, text }],
   };
   const note = `Nothing waits for ${describe(step.node)}, so it starts after the commit. An error in its arguments is then only logged. What it writes and publishes is no safer than before.`;
-  // A later wait of unknown kind may be for this work, as for an event that it emits.
+  // A later `await` of unknown effect may depend on this work, for example on an event that it emits.
   const mayBeAwaited = indexOf(state.steps)
     .externals.after(step)
     .some(

@@ -1,11 +1,11 @@
-/** A message gets its id in its body only if that is a JSON object. Some buses have no other place for it. */
+/** Detects message bodies that are not JSON objects and so cannot carry the message id. Some buses have no other place for it. */
 import type { Publish } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findCall, unwrap } from '../../../editing/ast.js';
 import type { Project } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
 
-/** The argument that is the body, by bus and method. */
+/** Index of the body argument, by bus and method. */
 const BODY_AT: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   redis: { publish: 1 },
   'graphql-subscriptions': { publish: 1 },
@@ -38,10 +38,10 @@ export function findBareBody(project: Project, publish: Publish): ts.Expression 
   const index =
     callee !== null && ts.isPropertyAccessExpression(callee) ? BODY_AT[publish.bus]?.[callee.name.text] : undefined;
   const body = call === null || index === undefined ? undefined : argumentsOf(call)[index];
-  return body === undefined ? null : judge(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
+  return body === undefined ? null : findNonObject(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
 }
 
-/** In the block of a `captureCall`, the arguments stand in its `args`. */
+/** Returns a publish call's arguments. Inside `captureCall`, they are in its `args` option. */
 function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
   const host = ts.findAncestor(
     call,
@@ -57,8 +57,8 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
     : call.arguments;
 }
 
-/** `isValue`: it is serialized later, so a string here is not JSON text. */
-function judge(
+/** Returns the expression that shows a body to be a scalar or array, or null. `isValue`: it is serialized later, so a string is not JSON. */
+function findNonObject(
   given: ts.Expression,
   callers: readonly (ts.CallExpression | null)[],
   isValue: boolean,
@@ -75,7 +75,7 @@ function judge(
   if (ts.isCallExpression(node)) {
     const [callee, [argument]] = [node.expression.getText(), node.arguments];
     if (argument !== undefined && ENCODING.test(callee))
-      return judge(argument, callers, isValue || callee === 'JSON.stringify', depth + 1);
+      return findNonObject(argument, callers, isValue || callee === 'JSON.stringify', depth + 1);
     return SCALAR_CALL.test(callee) && !/content|buffer|body|payload|\.value\b/i.test(callee) ? node : null;
   }
   if (!ts.isIdentifier(node)) return null;
@@ -86,14 +86,14 @@ function judge(
     declaration.initializer !== undefined &&
     ts.isIdentifier(declaration.name)
   ) {
-    const found = judge(declaration.initializer, callers, isValue, depth + 1);
+    const found = findNonObject(declaration.initializer, callers, isValue, depth + 1);
     if (found !== null || ts.isObjectLiteralExpression(unwrap(declaration.initializer))) return found;
   }
   if (declaration !== null && ts.isParameter(declaration) && ts.isIdentifier(declaration.name)) {
     const type = declaration.type?.getText() ?? '';
     if (SCALAR_TYPE.test(type) || (isValue && type === 'string')) return node;
     const passed = callers.at(-1)?.arguments[enclosingFunction(declaration)?.parameters.indexOf(declaration) ?? -1];
-    if (passed !== undefined) return judge(passed, callers.slice(0, -1), isValue, depth + 1);
+    if (passed !== undefined) return findNonObject(passed, callers.slice(0, -1), isValue, depth + 1);
   }
   return SCALAR_NAME.test(node.text) ? node : null;
 }

@@ -1,11 +1,11 @@
-/** A write that is not given the transaction around it commits by itself today. In a scope, the two share a connection. */
+/** Checks writes that bypass the transaction around them. They commit on their own today, but would share its connection in a scope. */
 import { isWithin } from '../../../core/place.js';
 import { bypassQuestion } from '../../engine/questions/databases.js';
 import { normalize, rowChangeOf } from '../trace/row-changes.js';
 import { describe, isQuery, rangeOf, type QueryStep } from '../trace/trace.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 
-/** `isHeld` tells whether a query runs in that transaction. */
+/** Asks whether the write may join the transaction, or refuses. `isHeld` tests whether a query runs in that transaction. */
 export function checkBypass(state: PlanState, write: QueryStep, isHeld: (step: QueryStep) => boolean): void {
   const { code, steps, verdict, kind } = state;
   const own = lockedTableOf(state, write);
@@ -22,7 +22,7 @@ export function checkBypass(state: PlanState, write: QueryStep, isHeld: (step: Q
     );
 }
 
-/** Returns null for a query that locks no existing row, and an empty string if the table is not known. */
+/** Returns the table whose existing rows a query locks: null if it locks none, an empty string if the table is unknown. */
 function lockedTableOf({ code, findings }: PlanState, step: QueryStep): string | null {
   if (step.action !== 'read' && step.action !== 'write') return null;
   const change = rowChangeOf(code, step);

@@ -1,3 +1,4 @@
+/** Rules for `catch` blocks whose behaviour changes when the commit and the sends move after the span. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isInTry } from '../../../editing/ast.js';
@@ -49,7 +50,7 @@ export function checkCatches(state: PlanState): string | null {
   return checkCommitError(state);
 }
 
-/** Asks who gets an error of the commit, if a `catch` inside the span takes all others. Returns `next` if that can. */
+/** If a `catch` in the span covers all writes, returns 'next' if that callback can take a commit error, or else asks the user. */
 export function checkCommitError(state: PlanState): string | null {
   const { steps, span, verdict, kind } = state;
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
@@ -63,7 +64,7 @@ export function checkCommitError(state: PlanState): string | null {
   return null;
 }
 
-/** Refuses a publish that tells of a failure, unless the scope can keep it. */
+/** Refuses a publish that reports a failure, unless the scope can commit after an error. */
 export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void {
   if ((isInFailurePath(step) || levelsOf(step).some(isBeforeThrow)) && !canCommitSoFar(state))
     state.verdict.refuse(
@@ -79,7 +80,7 @@ const responsesAmong = oncePerObject((steps: readonly Step[]) => {
     .filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step))
     .flatMap((step) => {
       const levels = levelsOf(step);
-      // An earlier step has the levels above a frame that both run in.
+      // The levels above a shared frame were already listed for an earlier step.
       const shared = levels.findIndex(({ frame }) => seen.has(frame));
       for (const { frame } of levels) seen.add(frame);
       return (shared < 0 ? levels : levels.slice(0, shared + 1))
@@ -102,7 +103,7 @@ export function isInCatchOf(publish: PublishStep, level: Level): boolean {
   );
 }
 
-/** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
+/** Asks about a `catch` that writes or publishes after a failed send. It may be a compensation, whether or not it rethrows. */
 export function askAboutResponse(state: PlanState, publish: PublishStep): void {
   const response = responsesAmong(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
@@ -116,7 +117,7 @@ export function askAboutResponse(state: PlanState, publish: PublishStep): void {
   });
 }
 
-/** In `const isSent = await publish().then(() => true, () => false)`, the code learns whether the send has failed. */
+/** Asks about code that reads a send's outcome, as in `const isSent = await publish().then(() => true, () => false)`. */
 function askAboutOutcome(state: PlanState, step: PublishStep): void {
   const tellsOutcome = ({ node }: Level): boolean => {
     if (!ts.isCallExpression(node) || /retry|emitAsync/i.test(node.expression.getText())) return false;
@@ -129,7 +130,7 @@ function askAboutOutcome(state: PlanState, step: PublishStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...outcomeQuestion(describe(reader.node)) });
 }
 
-/** The type of an error can decide about a status code, or about a job's retry. */
+/** Warns if a `catch` replaces a send's error with its own. The error's type can decide a status code or a job's retry. */
 function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
   const throwsAnother = (node: ts.Node): boolean =>
     ts.isThrowStatement(node) && ts.isCallOrNewExpression(node.expression);
@@ -146,7 +147,7 @@ function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
     );
 }
 
-/** A `catch` around the scope goes on with a count or a list that includes the writes which were rolled back. */
+/** Warns about `count++` or `list.push(…)` on an outer variable: after a caught error, it still counts rolled-back writes. */
 function noteKeptVariables({ span: { statements }, verdict }: PlanState): void {
   const [first] = statements;
   if (first === undefined || !isInTry(first)) return;

@@ -1,3 +1,4 @@
+/** Checks for ORM client setups whose queries cannot join the scope's transaction. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -15,15 +16,15 @@ import { clientSetupQuestion, kyselyObjectQuestion, requestContextQuestion } fro
 
 /** A way to set up an ORM's client with which its queries cannot join a scope. */
 interface Setup {
-  /** Begins the id of the question. */
+  /** Prefix of the question's id. */
   readonly kind: string;
   readonly find: (code: Code, orm: OrmRewriter) => readonly ts.Node[];
-  /** True if it is how a pool is made. A service with one pool then has no other kind of client. */
+  /** True if the setup applies to a whole pool, so that it affects every client of a service with one pool. */
   readonly isOfPool: boolean;
-  /** Said of the place that `find` returns. */
+  /** Describes the problem, in a sentence whose subject is the node that `find` returns. */
   readonly fault: string;
   readonly advice: string;
-  /** What follows if the queries do use such a client. */
+  /** The consequence if the queries do use such a client. */
   readonly worst: string;
 }
 
@@ -67,7 +68,7 @@ export function checkClients(state: PlanState, orm: OrmRewriter, queries: readon
 
 function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], setup: Setup): void {
   const { code, verdict } = state;
-  // A joined client makes a savepoint of an extension's transaction. Yates keeps one for several requests.
+  // A joined client turns an extension's transaction into a savepoint. Yates shares one between requests.
   const places = setup
     .find(code, orm)
     .filter((place) => setup.isOfPool || !code.isJoined || ts.isCallExpression(place));
@@ -101,7 +102,7 @@ function replacesInstance(node: ts.Node): boolean {
   return fn !== null && ts.isConstructorDeclaration(fn) && ts.findAncestor(node, ts.isReturnStatement) !== undefined;
 }
 
-/** Returns what a query starts from, without `enlist`, and through the parameters of helpers. */
+/** Returns the client expression that a query starts from, unwrapping `enlist` and resolving parameters to arguments. */
 export function rootOf(code: Code, { root, frame }: QueryStep): ts.Expression {
   const given = unwrap(root);
   const node =
@@ -109,7 +110,7 @@ export function rootOf(code: Code, { root, frame }: QueryStep): ts.Expression {
   return follow(code, { node, frame }).node;
 }
 
-/** Returns the roots of queries as they are written. */
+/** Returns the distinct source texts of the queries' roots, such as `this.db`, sorted. */
 export function namesOf(queries: readonly QueryStep[]): readonly string[] {
   return [...new Set(queries.map(({ root }) => root.getText().replace(/^enlist\(([^]*)\)$/, '$1')))].sort();
 }
@@ -153,7 +154,7 @@ function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Nod
   });
 }
 
-/** Prisma's recipe for row-level security wraps each query in `$transaction`, and so does the package Yates. */
+/** Finds Prisma extensions that wrap each query in `$transaction`, as the row-level security recipe and Yates do. */
 function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
   if (id !== 'prisma') return [];
   const opensTransaction = (node: ts.Node): boolean => ts.isCallExpression(node) && methodOf(node) === '$transaction';
@@ -170,7 +171,7 @@ function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts
   return [...own, ...packaged];
 }
 
-/** Calls that return a new Kysely object on the same pool, unless a query goes on from them at once. */
+/** Finds calls such as `db.withSchema(…)` that derive a Kysely object, unless a query is chained directly onto them. */
 const findDerivedKysely = oncePerService((code, _: null) => {
   const derives = /\b(?:withSchema|withPlugin|withoutPlugins|withTables)\b/;
   return findInSources(code, derives, ts.isCallExpression).filter(
@@ -194,7 +195,7 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
   const { code, verdict, kind, span } = state;
   const places = findDerivedKysely(code, null);
   if (places.length === 0) return;
-  // A raw query names its database last.
+  // A raw query takes its database last: `.execute(db)`.
   const roots = queries.flatMap((step) => {
     const database =
       /^(?:enlist\()?sql\b/.test(step.root.getText()) && ts.isCallExpression(step.node)
@@ -227,7 +228,7 @@ function isInMethod(node: ts.Node): boolean {
   return fn !== undefined && !ts.isConstructorDeclaration(fn);
 }
 
-/** With this option MikroORM lets all requests share its global entity manager, which the scope refuses at run time. */
+/** Checks for MikroORM's `allowGlobalContext`: all requests then share one entity manager, which the scope refuses at run time. */
 function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
   const sources = sourcesOf(code);

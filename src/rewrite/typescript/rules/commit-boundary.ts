@@ -19,7 +19,7 @@ import {
 import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 
-/** Returns the handler's statement before which the scope can commit, so that a call runs in no transaction. */
+/** Returns the statement before which the scope can commit so that an external call runs outside the transaction, or null. */
 export function findBoundary(
   state: PlanState,
   step: ExternalStep,
@@ -32,17 +32,17 @@ export function findBoundary(
   if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
   if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
   const place = { frame: top.frame, node: statement };
-  // The reads that decide the call have to follow the commit too.
+  // The reads that guard the call must also run after the commit.
   if (block === undefined && !lookups.every((each) => isUnder(each, place))) return null;
   const { publishes, positionOf } = indexOf(steps);
   const write = findLaterWrite(steps, step);
   if (write === undefined) return null;
   const publish = publishes.after(step).find((each) => !cannotFollow(step, each));
   if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;
-  // The event must not depend on a write whose failure it survives today.
+  // Today the event is sent even if an unawaited write fails, so it must not depend on that write.
   if (flowOf(write, true).isUnawaited) return null;
   if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
-  // The commit sends the earlier messages, and a `catch` that is meant for the call would take their error for its own.
+  // The commit sends the earlier messages, and a `catch` meant for the call would catch their errors too.
   const guard = ancestorsOf(place).find(
     (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),
   );

@@ -1,4 +1,4 @@
-/** Finds the place of an external call that keeps what the legacy code does, so that the owner need not be asked. */
+/** Chooses, without asking the user, whether an external call runs inside the transaction or after the commit, preserving behaviour. */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -33,19 +33,19 @@ import { assignedBy } from './repeatable.js';
 
 export interface DefaultPlace {
   readonly value: 'after' | 'inside';
-  /** For the pull request. */
+  /** The explanation shown in the pull request. */
   readonly note: string;
   /** The statements that wait for the commit together. */
   readonly block?: GuardedBlock;
 }
 
-/** What the other rules allow for a call. */
+/** The placements that the other rules allow for a call. */
 export interface Freedom {
   readonly canStay: boolean;
   readonly canDeferAlone: boolean;
-  /** The call with the reads that decide it. */
+  /** The block that holds the call and the reads that guard it. */
   readonly guarded: GuardedBlock | undefined;
-  /** Whether a block may take all its calls along. */
+  /** Whether all calls in a block may be deferred with it. */
   canMove(block: GuardedBlock): boolean;
 }
 
@@ -62,7 +62,7 @@ export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: 
       value: 'inside',
       note: `${describe(step.node)} runs inside the code's own transaction today, and stays there.`,
     };
-  // A handler's call moves only if its owner says so. An inbox has to hold all of its work, so it keeps these defaults.
+  // A handler's call moves only if the user agrees. An inbox must cover the whole subscriber, so there calls move by default.
   const moved = state.kind === 'subscriber' ? findDefaultMove(state, step, freedom) : null;
   if (moved !== null) return moved;
   if (!freedom.canStay || freedom.guarded !== undefined || !isHarmlessRead(state, step)) return null;
@@ -91,7 +91,7 @@ function findDefaultMove(state: PlanState, step: ExternalStep, freedom: Freedom)
   return null;
 }
 
-/** True if a call precedes the commit and the sends today, and the scope adds no work whose failure would roll back after it. */
+/** True if a call already runs in the code's own transaction before any send, and the scope adds no later work that could roll back. */
 function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
   const writes = writesBefore(state, step);
   const [first] = writes;
@@ -101,7 +101,7 @@ function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
   return (
     findPublishBefore(state, step) === undefined &&
     !publishes.all.some((publish) => sharesLoop(publish, step)) &&
-    // A write that bypasses the transaction is committed by then today.
+    // Today, a write that bypasses the transaction is already committed at this point.
     state.findings.every((finding) => finding.writes.every(({ transaction }) => transaction !== null)) &&
     writes.every((write) => isUndoneWith(state, write, step)) &&
     later.every(
@@ -117,7 +117,7 @@ function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
   );
 }
 
-/** Yields ever larger blocks around a call: with the uses of its result, its `try` or `if`, and the call that runs its callback. */
+/** Yields ever larger blocks around a call: with the uses of its result, its `try` or `if`, then the call that runs its callback. */
 function* blocksAround(state: PlanState, step: ExternalStep, freedom: Freedom): Generator<GuardedBlock> {
   if (freedom.guarded !== undefined) yield freedom.guarded;
   for (const level of levelsOf(step)) {
@@ -130,7 +130,7 @@ function* blocksAround(state: PlanState, step: ExternalStep, freedom: Freedom): 
   }
 }
 
-/** Returns why some calls can wait for the commit without a question, or null. */
+/** Returns a note on why the calls can safely be deferred until after the commit, or null if the user must be asked. */
 function justifyMove(state: PlanState, move: Move): string | null {
   const { code, steps } = state;
   const { calls, places } = move;
@@ -176,7 +176,7 @@ function isAllSettled(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'allSettled';
 }
 
-/** True if a `catch` of the span would get the error of some code. */
+/** True if a `catch` or a retry in the span would receive an error thrown at `place`. */
 export function isHandled(place: Level): boolean {
   const catches = (level: Level): boolean =>
     ancestorsOf(level).some((node) =>
@@ -195,7 +195,7 @@ function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]):
   const later = [...externals.after(change), ...externals.before(change).filter((each) => sharesLoop(each, change))];
   const feedsSpan = (each: ExternalStep): boolean =>
     !calls.includes(each) && usesCache(code, each) && flowOf(each, true).reader !== null && !isOnlyGuard(each.node);
-  // A cache in memory answers at once, so its reads are no steps.
+  // Reads of an in-memory cache are synchronous, so the trace has no steps for them.
   const readsAtOnce = (node: ts.Node): boolean =>
     effectOfCall(code, node) === 'cache-read' &&
     !externals.all.some(({ node: own, parts = [own] }) => parts.some((part) => part === node));
@@ -216,7 +216,7 @@ function isOnlyGuard(read: ts.Node): boolean {
   );
 }
 
-/** Searches the code of a frame that can run after a node. */
+/** Returns the first matching node that can run after a level's node in its frame, including in the next loop iteration. */
 function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | undefined {
   const { frame, node } = level;
   const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
@@ -228,7 +228,7 @@ function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | un
 
 const CHANGES_RECEIVER = /^(?:set\w*|update|reload|(?:in|de)crement|push|pop|shift|splice|sort|add|delete|clear)$/;
 
-/** Returns the expression whose object a node changes, or null. */
+/** Returns the object that a node mutates, such as `list` in `list.push(x)`, or null. */
 export function changedBy(node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return assignedBy(node);
   if (/^(?:assign|merge|remove|refresh)$/.test(methodOf(node))) return node.arguments[0] ?? null;
@@ -237,7 +237,7 @@ export function changedBy(node: ts.Node): ts.Node | null {
     : null;
 }
 
-/** Returns the argument whose object a function of the project changes, or null. */
+/** Returns the argument that a called project function mutates, or null. */
 function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return null;
   const changes = (fn: ts.Node, at: number): boolean => {
@@ -251,7 +251,7 @@ function changesObject(node: ts.Node, name: string): boolean {
   return /^[\w$]*/.exec(changedBy(node)?.getText() ?? '')?.[0] === name;
 }
 
-/** True if an argument is a variable of the module that some function changes. Other requests may do that before the commit. */
+/** True if an argument is a module variable that some function mutates. Another request may do so before the commit. */
 function readsModuleState(root: ts.Node): boolean {
   const isChanged = (name: ts.Identifier): boolean => {
     const variable = findVariable(name, name.text);
@@ -264,7 +264,7 @@ function readsModuleState(root: ts.Node): boolean {
   return callsIn(root).some((call) => call.arguments.flatMap(identifiersIn).some(isChanged));
 }
 
-/** True if code that waits for the commit would by then see other values, types or another async context. */
+/** True if deferring code until after the commit would change the values, narrowed types or async context that it sees. */
 export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
   return (
     losesNarrowing(code, place.node) ||
@@ -283,7 +283,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
       const changes = (each: ts.Node): boolean => {
         const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
         if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
-        // A variable of a loop is a new one in the next round.
+        // A variable declared in the loop is fresh in each iteration.
         return given.some(
           ({ name, declaration }) =>
             name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
@@ -294,7 +294,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
   );
 }
 
-/** True if a call of unknown code may have done its work when it returns, on something that the span goes on to use. */
+/** False only for a call of unknown code that shows no sign of synchronously mutating something that the span uses later. */
 function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   const { node, frame } = step;
   if (!ts.isCallExpression(node) || calledBy(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
@@ -325,7 +325,7 @@ function isHarmlessRead(state: PlanState, step: ExternalStep): boolean {
     levelsOf(step)
       .flatMap(ancestorsOf)
       .some((node) => ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node));
-  // A helper may keep in a cache what it has requested.
+  // A helper may cache the response to its request.
   const cachesRequest = effects.includes('cache-read') && effects.includes('http-get');
   if (!effects.every((each) => isReadEffect(each) || (cachesRequest && each === 'cache-write')) || polls) return false;
   if (effects.includes('cache-read') && followsDeferredClear(state, step)) return false;
@@ -335,7 +335,7 @@ function isHarmlessRead(state: PlanState, step: ExternalStep): boolean {
   );
 }
 
-/** A GET of which at most the status is used is made for an effect. */
+/** True if the code uses more of a GET's response than its status. Otherwise the request is made for a side effect. */
 function usesBody(step: ExternalStep): boolean {
   const result = useOf(step.node).node.parent;
   const isStatus = (name: ts.Node): boolean => /\b(?:ok|status\w*)$/.test(pathAround(name).getText());
@@ -345,7 +345,7 @@ function usesBody(step: ExternalStep): boolean {
   return !ts.isVariableDeclaration(result) || !identifiersIn(step.frame.fn).filter(isOfResult).every(isStatus);
 }
 
-/** The rewrite of another handler may have made a shared helper clear its cache only after the commit. */
+/** True if an earlier query's function clears a cache in `afterCommit`, as rewriting another handler may have made it do. */
 function followsDeferredClear({ steps }: PlanState, step: Step): boolean {
   const functions = new Set(
     indexOf(steps)
@@ -356,7 +356,7 @@ function followsDeferredClear({ steps }: PlanState, step: Step): boolean {
   return [...functions].some((fn) => /\bafterCommit\([^;]*(?:cache|redis|del|evict|invalidate)/i.test(fn.getText()));
 }
 
-/** True if a request is given something that a write was given or has returned, so that it may ask another service for that row. */
+/** True if a request shares a variable with a write's arguments or result, so it may ask another service for that row. */
 function sharesValue(write: Step, request: Step): boolean {
   if (variablesOf(request.node).size === 0 && !/\b(?:this|arguments)\b/.test(request.node.getText())) return false;
   const common = levelsOf(request).find(({ frame }) => nodeIn(write, frame) !== null);
@@ -367,7 +367,7 @@ function sharesValue(write: Step, request: Step): boolean {
   return [...variablesOf(common.node)].some((each) => own.has(each) || isInside(each, statement));
 }
 
-/** Returns the local variables that a node reads, and those that they are made from. */
+/** Returns the local variables that a node reads and, transitively, those that their declarations read. */
 function variablesOf(start: ts.Node): ReadonlySet<ts.Node> {
   const found = new Set<ts.Node>();
   const visit = (node: ts.Node): void => {

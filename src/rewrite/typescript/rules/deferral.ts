@@ -1,4 +1,4 @@
-/** Whether a call can be put into `afterCommit`, and how. */
+/** Decides whether a call can be deferred with `afterCommit`, and makes that edit. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../editing/scope.js';
@@ -16,7 +16,7 @@ export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
   return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
 }
 
-/** A retry passes the last error on. */
+/** True for a retry wrapper such as `retry(() => send())`, which rethrows the last error. */
 function isRetry(node: ts.Node): boolean {
   return (
     ts.isCallExpression(node) &&
@@ -31,7 +31,7 @@ export function findLaterWrite(steps: readonly Step[], step: Step): Step | undef
     .find((each) => !cannotFollow(step, each));
 }
 
-/** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
+/** True if a call can be deferred: nothing reads its result, and a callback can evaluate its arguments. */
 export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
   const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
@@ -42,7 +42,7 @@ export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const pauses = (each: ts.Node): boolean =>
     ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
   const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, pauses) === undefined;
-  // The commit would wait for the promise that the call settles.
+  // Deadlock: the commit would wait for the promise that this call settles.
   const settles = levelsOf({ frame, node }).some(
     (level) =>
       level.frame.kind === 'executor' &&
@@ -75,7 +75,7 @@ export function sharesState({ span }: PlanState, step: ExternalStep): boolean {
   const names = localsIn(node);
   const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
   const region = frame.parent === null ? span.statements : [frame.fn];
-  // In a loop, what stands before the call also runs after it.
+  // In a loop, code before the call also runs after it.
   const loop = ancestorsOf({ frame, node }).findLast((each) => ts.isIterationStatement(each, false));
   const isPerLoop = names.some(({ name, declaration }) => name.text === receiver && isInside(declaration, loop));
   const isLater = (name: ts.Node): boolean =>
@@ -113,13 +113,13 @@ function isOutcomeLogged(awaited: ts.Node): boolean {
   });
 }
 
-/** Returns what `afterCommit` gets for a call: its whole expression, or its own part of a list that has other work too. */
+/** Returns the expression to wrap in `afterCommit`: the whole one, or just this call's element of an array with other steps. */
 export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: ExternalStep): ts.Node {
   const use = useOf(step.node);
   const whole = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
   let own: ts.Node = step.node;
   while (ts.isPropertyAccessExpression(own.parent) && isContinuation(own.parent.name.text)) own = own.parent.parent;
-  // A promise that is kept in a variable or a list has started where it is made.
+  // A promise stored in a variable or array starts where it is created, so defer it there.
   if (!isInside(own, whole) || isOutcomeLogged(use.node)) return own;
   const { frame } = step;
   const isOther = (each: Step): boolean =>

@@ -1,3 +1,4 @@
+/** Rules for in-memory caches that a handler clears or fills after a write. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, isStatementList } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -17,7 +18,7 @@ const actionsBelow = outlineOf(
   (node) => ts.isCallExpression(node) || ts.isDeleteExpression(node) || isAssignment(node),
 );
 
-/** A cache in memory that is cleared after a write must not be cleared before the commit, when others still read the old row. */
+/** Defers, or asks about, cache evictions after a write. Before the commit, other requests would cache the old row again. */
 export function checkEvictions(state: PlanState): void {
   checkRemembered(state);
   for (const [eviction, calls] of findEvictions(state)) {
@@ -36,7 +37,7 @@ export function checkEvictions(state: PlanState): void {
   }
 }
 
-/** Returns what clears a cache in memory after a write, or remembers a written row there. */
+/** Returns the nodes that evict from an in-memory cache after a write, or store a written row in one. */
 export function findCacheChanges(state: PlanState): readonly Change[] {
   const evictions = [...findEvictions(state)]
     .filter(([node]) => findFillers(state.code, node).length > 0 || looksLikeCache(node))
@@ -67,13 +68,13 @@ function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonl
     }
   };
   const levels = write === undefined ? [] : levelsOf(write);
-  // Inside a transaction of the code's own, it comes before the commit already.
+  // Skip code inside an existing transaction: it already runs before the commit.
   for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
     for (const root of frame.statements ?? [frame.fn]) search(root, node.end, []);
   return found;
 }
 
-/** Returns the statement that clears a cache, with its `if`, unless other code on the way looks at that cache too. */
+/** Returns the eviction's statement, with its `if`, if it can be deferred. Null if, say, a caller also uses that cache. */
 function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Node[]): ts.Statement | null {
   const { parent } = eviction;
   const [fn, holder] = [enclosingFunction(eviction), clearedBy(eviction)];
@@ -99,7 +100,7 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
     : null;
 }
 
-/** In `if (!ids[name]) ids[name] = await insert(name)`, the entry outlasts a rollback of its row. */
+/** Asks about `if (!ids[name]) ids[name] = await insert(name)`, where the cache entry survives a rollback of its row. */
 function checkRemembered(state: PlanState): void {
   const [entry] = findRemembered(state);
   if (entry === undefined) return;

@@ -1,4 +1,4 @@
-/** Code that counts on a message being in the broker once its publish has returned. */
+/** Detects code that expects a message to be in the broker as soon as its publish returns. */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction } from '../../../editing/ast.js';
 import { cannotFollow } from '../trace/branches.js';
@@ -7,7 +7,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { calledBy, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
 import { describe, type Frame } from '../trace/trace.js';
 
-/** Methods of BullMQ's jobs. Their names tell them even where the type of the job is not known. */
+/** Methods of BullMQ jobs that depend on child jobs. The names are distinctive enough without the receiver's type. */
 const READS_CHILDREN = /^(?:moveToWaitingChildren|get(?:Failed)?ChildrenValues|getDependenciesCount)$/;
 
 /** The methods that look at a broker's messages, by the packages of its client. */
@@ -24,7 +24,7 @@ const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
 const MAX_DEPTH = 4;
 
 /**
- * Returns why a publish cannot be put off, or null. `sites` are the client's call and the calls that lead to it.
+ * Returns why a publish cannot be deferred, or null. `sites` are the client's call and the calls that lead to it.
  * `isEarly` tells whether a call in one of their functions would run before the send.
  */
 export function findExpectation(
@@ -78,7 +78,7 @@ function namesParent(code: Code, site: ts.Node): boolean {
   return ts.isCallExpression(site) && site.arguments.some(visit);
 }
 
-/** Adds the calls that run the outermost site's function, and their callers in turn. */
+/** Returns the call sites plus the transitive callers of the outermost one, up to `MAX_DEPTH` levels. */
 function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {
   const hostOf = (site: ts.Node): readonly ts.Node[] => {
     const host = enclosingFunction(site)?.parent;
@@ -107,7 +107,7 @@ function readingCallsAfter(code: Code, site: ts.Node): readonly ts.CallExpressio
   );
 }
 
-/** Returns the calls that look at messages, among a call and those of the functions that it runs. */
+/** Returns the calls that inspect a broker's messages, among `start` and the calls that it reaches. */
 const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly ts.CallExpression[] => {
   const calls = new Set([start]);
   const seen = new Set<ts.Node>();

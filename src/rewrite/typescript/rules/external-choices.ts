@@ -1,4 +1,4 @@
-/** The words of the question `external`. */
+/** Builds the choices and the recommendation for the `external` question: where should an external call run? */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { flowOf } from '../trace/flow.js';
@@ -29,7 +29,7 @@ export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent
   return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${last}` };
 }
 
-/** The source does not show whether a call fills in an object that it is given. */
+/** Builds the choice "after the commit". It warns about object arguments, since the call may mutate them unseen. */
 export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   const { node, frame } = step;
   const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
@@ -45,7 +45,7 @@ export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order + describeDifferences(state, step, late !== '') };
 }
 
-/** Says how the code can tell that a call has moved. */
+/** Describes the observable changes in behaviour if a call is deferred. */
 function describeDifferences(state: PlanState, step: ExternalStep, hasNamedArgument: boolean): string {
   const { externals, publishes } = indexOf(state.steps);
   const follows = (other: Step): boolean => !cannotFollow(step, other);
@@ -61,7 +61,7 @@ function describeDifferences(state: PlanState, step: ExternalStep, hasNamedArgum
   ].join('');
 }
 
-/** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
+/** Like `afterChoice`, but warns about a later write, which may record the call's success or delete what the call has saved elsewhere. */
 export function afterWriteChoice(state: PlanState, call: ExternalStep, { node }: Step): Choice {
   return {
     ...AFTER_COMMIT,
@@ -94,7 +94,7 @@ export function describeEffect({ code }: PlanState, calls: readonly ExternalStep
   return EFFECTS[mainEffectOf(code, ...calls)];
 }
 
-/** `isRecorded`: a later write runs only if the calls have succeeded. */
+/** Returns the recommended choice, if there are several. `isRecorded`: a later write runs only if the calls succeed. */
 export function recommend(
   { code }: PlanState,
   calls: readonly ExternalStep[],

@@ -1,3 +1,4 @@
+/** Places each external call (HTTP, cache and so on) inside the transaction, after the commit, or after an early commit. */
 import { ts } from '../../../core/typescript.js';
 import { backgroundCalls } from '../trace/background.js';
 import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
@@ -29,12 +30,12 @@ import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../engine/questions/calls.js';
 
-/** A loader runs a whole batch in the context of its first caller. */
+/** Asks about a batching loader, which runs a whole batch in the async context of its first caller. */
 function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'loader', node), ...loaderQuestion(describe(node)) });
 }
 
-/** A call that starts before a write still holds the transaction open if the scope has to wait for the work around it. */
+/** True if a call starts before a write but holds the transaction open, because the scope must wait for the work around it. */
 function outlastsWrite({ steps }: PlanState, step: Step, { detached }: Flow): boolean {
   const { queries, publishes, writes } = indexOf(steps);
   return detached.some(
@@ -45,7 +46,7 @@ function outlastsWrite({ steps }: PlanState, step: Step, { detached }: Flow): bo
   );
 }
 
-/** Decides where each external call runs. `deferred` holds those that a send's block has taken along. */
+/** Decides where each external call runs. `deferred` holds the calls already deferred together with a send. */
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
   const { steps, verdict } = state;
   const marks = checkSharedState(state);
@@ -78,7 +79,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     }
     const flow = flowOf(step, true);
     const isAfterPublish = indexOf(steps).publishes.before(step).length > 0;
-    // What a `finally` does today after an error, too, would no longer happen then.
+    // A call in a `finally` cannot be deferred: it would no longer run after an error.
     const canDeferAlone =
       lookups.length === 0 &&
       isDeferrable(step) &&
@@ -200,7 +201,7 @@ function runsOnlyInTests(step: Step): boolean {
   return levelsOf(step).some((level) => ancestorsOf(level).some(isTestBranch));
 }
 
-/** `producer.connect()` before `producer.send(…)`: the client exists either way. */
+/** True if a call's receiver is a publish's client, as in `producer.connect()` before `producer.send(…)`. */
 function isOnClient(steps: readonly Step[], { node }: ExternalStep): boolean {
   const callee = ts.isCallExpression(node) ? node.expression : node;
   const receiver = ts.isPropertyAccessExpression(callee) ? callee.expression.getText() : null;

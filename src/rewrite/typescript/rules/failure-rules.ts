@@ -1,4 +1,4 @@
-/** Whether an error of a handler's work rolls its writes back, or the scope keeps them as the legacy code does. */
+/** Decides whether an error in a handler rolls its writes back, or the scope keeps them as the legacy code does. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
@@ -23,7 +23,7 @@ import { isUndoneWith } from './query-rules.js';
 import { indexOf } from '../trace/step-index.js';
 import { KEEP, ROLL_BACK, throwText } from '../../engine/questions/errors.js';
 
-/** Names of functions that only convert a value. An error there is a fault, not a decision. */
+/** Names of functions that only convert a value. A `throw` in one signals a bug, not a business decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
 
 export function keepChoice({ kind }: PlanState): Choice {
@@ -32,13 +32,13 @@ export function keepChoice({ kind }: PlanState): Choice {
   return kind === 'subscriber' ? { ...KEEP, text: `${KEEP.text} ${again}` } : KEEP;
 }
 
-/** Returns a write or publish that has to outlast an error, if the scope can keep it. */
+/** Returns a write or publish that records a failure and must survive the error, if the scope can keep it. */
 export function findFailureRecord(state: PlanState): Step | undefined {
   const isKept = (step: Step): boolean => (isPublish(step) ? !isLeftAlone(state, step) : isWrite(step));
   return canCommitSoFar(state) ? state.steps.find((step) => isKept(step) && precedesError(step)) : undefined;
 }
 
-/** A redelivery announces a failure again, so an inbox need not capture that publish, unless it keeps a write before it. */
+/** True if an inbox need not capture a publish before a `throw`: a redelivery repeats it, and no earlier write is kept. */
 export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
   if (state.kind !== 'subscriber' || step.isCaptured || !isBeforeThrow(step)) return false;
   const uses = state.steps.filter((other) => isPublish(other) && other.call === step.call);
@@ -79,7 +79,7 @@ export function checkThrows(state: PlanState): boolean {
   return verdict.assume(decision, 'keep', note) === 'keep';
 }
 
-/** Whether a step responds to a failure that may then be thrown on. */
+/** True if a step runs while an error may propagate: in a `finally`, in a `catch` that may rethrow, or as a publish before a `throw`. */
 function precedesError(step: Step): boolean {
   const throwsOn = (node: ts.Node): boolean =>
     findIn(node, (each) => ts.isThrowStatement(each) || isRejection(each)) !== undefined;
@@ -93,7 +93,7 @@ function precedesError(step: Step): boolean {
   );
 }
 
-/** Whether the last thing that the work has done before a step is a publish. */
+/** True if the last write or publish before a step is a publish. */
 function followsPublish({ steps }: PlanState, step: Step): boolean {
   const last = steps
     .slice(0, steps.indexOf(step))

@@ -1,5 +1,5 @@
 /**
- * A deferred call takes the reads that decide it along. If only the delete of `if (await cache.get(key)) await cache.del(key)`
+ * Groups a deferred call with the reads that guard it. If only the delete of `if (await cache.get(key)) await cache.del(key)`
  * waited for the commit, an entry that another request adds in between would never be cleared.
  */
 import { ts } from '../../../core/typescript.js';
@@ -27,7 +27,7 @@ import { isTail, useOf } from '../trace/uses.js';
 import { followsWrite, type PlanState, type Statements } from './plan-state.js';
 import { assignedBy } from './repeatable.js';
 
-/** Statements that can wait for the commit as a whole. */
+/** Consecutive statements that can be deferred together until after the commit. */
 export interface GuardedBlock {
   readonly frame: Frame;
   readonly statements: Statements;
@@ -37,12 +37,12 @@ export interface GuardedBlock {
 }
 
 export interface Guards {
-  /** For each call, the reads that decide it and follow a write. */
+  /** For each call, the reads that guard it and run after a write. */
   readonly lookups: ReadonlyMap<Step, readonly Level[]>;
   readonly blocks: ReadonlyMap<Step, GuardedBlock>;
 }
 
-/** `deferred` holds the calls that a send has taken along. */
+/** Finds each external call's guarding reads and block. Skips `deferred`, the calls already deferred with a send. */
 export function findGuards(state: PlanState, deferred: ReadonlySet<Step>): Guards {
   const lookups = new Map<ExternalStep, readonly Level[]>();
   for (const step of indexOf(state.steps).externals.all) {
@@ -78,14 +78,14 @@ function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lo
   const reads = calls.flatMap((each) => lookups.get(each) ?? []);
   const decided = calls.filter((each) => !reads.some((read) => isUnder(each, read)));
   const [subject] = decided;
-  // Any other call between the read and its use needs an answer of its own.
+  // Any other call between the read and its use needs a question of its own.
   const isClosed =
     inner.length === calls.length && reads.every(isInBlock) && decided.every((each) => lookups.has(each));
   const block = subject === undefined || !isClosed ? null : { frame, statements, subject, calls };
   return block === null || sharesVariables(block) ? null : block;
 }
 
-/** Returns the block around a place that holds a call, if it holds nothing but external calls. */
+/** Returns the smallest deferrable block around a node, or null if it has steps other than external calls. */
 export function findBlockAround(
   { steps }: PlanState,
   subject: ExternalStep,
@@ -103,7 +103,7 @@ export function findBlockAround(
   return calls.length < inner.length || maySettle || sharesVariables(block) ? null : block;
 }
 
-/** Returns the fewest statements around some nodes that also hold all uses of their variables, and all that their exits skip. */
+/** Returns the fewest statements that contain the nodes, all uses of their variables, and all code that their early exits skip. */
 function growBlock(frame: Frame, nodes: readonly ts.Node[]): Statements | null {
   const list = ts.findAncestor(
     nodes[0],

@@ -1,4 +1,4 @@
-/** Rules out the hooks of other models and other operations. In doubt a hook runs. */
+/** Filters out ORM hooks that belong to other models or operations. In doubt, a hook is assumed to run. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
@@ -7,7 +7,7 @@ import { isInSources } from '../trace/sources.js';
 import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
-/** Writes that reach one model, by the hooks that they cannot run. A deletion may cascade, or be an update. */
+/** Single-model write methods, each with the hooks that it cannot trigger. Deletes are left out: they may cascade, or be updates. */
 const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] = [
   [/^(?:create|insert(?:AndFetch)?)$/, /(?:Update|Delete|Destroy|Restore)$/],
   [/^(?:(?:update|patch)(?:AndFetch(?:ById)?)?|(?:in|de)crement)$/, /(?:Create|Insert|Delete|Destroy|Restore)$/],
@@ -15,10 +15,10 @@ const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] =
 ];
 
 const NESTED = /\binclude\b|[rR]elatedQuery/;
-/** The scan takes these methods of Sequelize for reads. */
+/** Sequelize's association methods, such as `user.addRole(…)`, which the scan treats as reads. */
 const OF_ASSOCIATION = /\.\$?(?:set|add|remove|create)\w*\(/;
 
-/** Only Sequelize and Objection tie a hook to its model, and write no other model unless the call says so. */
+/** Returns the hooks that the writes may trigger. Narrows only for Sequelize and Objection, whose hooks and plain writes concern one model. */
 export function narrowHooks(
   { code, steps, findings }: PlanState,
   hooks: readonly FunctionNode[],

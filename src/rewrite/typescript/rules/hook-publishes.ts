@@ -1,4 +1,4 @@
-/** What an entity hook publishes would now leave before the commit. The hook stays a dual write, and its call waits for the commit. */
+/** Defers publishes in entity hooks, which would otherwise be sent before the commit. The hook remains a dual write. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -13,7 +13,7 @@ import { modeOf } from './deferral.js';
 import type { PlanState } from './plan-state.js';
 import { PUBLISH_AFTER_COMMIT, hookPublishText } from '../../engine/questions/calls.js';
 
-/** What a hook is told about its write, and the ORM resets afterwards. */
+/** Change-tracking members that a hook can read, and that the ORM resets after the write. */
 const CHANGE_TRACKING =
   /\b(?:changed|previous|_previousDataValues|isNewRecord|isModified|modifiedPaths|isNew|changeSet|databaseEntity)\b/;
 const HANDLES = /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
@@ -64,10 +64,10 @@ export function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallEx
   const pauses = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;
   const names = referencedNames(call);
   const isChanged = [...assignedNames(hook)].some((name) => names.has(name));
-  // The write waits for a hook's `next`, and the commit for the write.
+  // Deadlock: the write waits for the hook's `next`, and the commit waits for the write.
   const continues = ['next', 'done', 'query'].some((name) => names.has(name));
   if ((end !== 'discarded' && end !== 'returned') || pauses || isChanged || continues) return false;
-  // In a transaction of its caller, the hook makes this very call after the commit.
+  // The hook already defers this same call when it runs in a caller's transaction.
   if (hook.getText().includes(`.afterCommit(${call.expression.getText()})`)) return true;
   const callees = calledBy(code, call);
   const closures = callees.filter((fn) => isWithin(rangeOf(fn), rangeOf(hook)));

@@ -1,3 +1,4 @@
+/** Rules for ORM entity hooks, such as `afterCreate`, that the span's writes trigger. */
 import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -55,7 +56,7 @@ const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly Fun
   return found;
 });
 
-/** A hook runs during the write, so before the commit. Without a joined pool its own queries would use another connection. */
+/** Checks hooks that publish, query or call out, as they now run before the commit. Without a joined pool, their queries use another connection. */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
@@ -90,7 +91,7 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
 }
 
 /**
- * Returns what others can observe of the hooks of a span's writes, and that the legacy code ran after a commit. A hook before the
+ * Returns the externally visible effects of the writes' hooks that the legacy code ran after a commit. A hook before the
  * first write runs outside any transaction, and TypeORM's `save` holds its own around its hooks.
  */
 export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[]): readonly ts.Node[] {
@@ -115,7 +116,7 @@ function isCommitHook(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'afterCommit';
 }
 
-/** A hook's read stays where it is. What nothing waits for, and the clearing of a cache, follow the commit. */
+/** Places a hook's external call without asking, if it can: reads stay, unawaited calls and cache evictions are deferred. */
 function isPlacedByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep): boolean {
   const { code, verdict, edits, steps } = state;
   const { node, frame } = step;
@@ -149,7 +150,7 @@ function toHookQuestion(code: Code, node: ts.Node, what: string): Decision {
   };
 }
 
-/** Sequelize's `afterCommit` is not among them: the run time defers that. */
+/** Finds uses of after-commit hooks. Omits Sequelize's `afterCommit`, which the run time defers. */
 const findCommitHooks = oncePerService((code, _: null) => {
   const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
   return findInSources(code, names, ts.isIdentifier).filter(

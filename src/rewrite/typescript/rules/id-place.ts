@@ -32,14 +32,14 @@ export function hasNestHeaders(project: Project): boolean {
   );
 }
 
-/** Whether the message of a rewritten handler may have its id beside the body alone. */
+/** True if a rewritten handler's message may carry its id only outside the body, such as in a header. */
 export function mayHaveIdOnlyBeside(project: Project, finding: Finding): boolean {
   const { publish, stage } = finding;
   if (stage === 'legacy' || !isInQuietScope(project, finding)) return false;
   return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);
 }
 
-/** The innermost scope around the publish decides. */
+/** True if the innermost scope around the publish has `quiet: true`. */
 function isInQuietScope(project: Project, { publish }: Finding): boolean {
   const options = [...publish.path, publish].flatMap(({ span }) => {
     const source = project.source(span.file);

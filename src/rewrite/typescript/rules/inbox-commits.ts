@@ -1,4 +1,4 @@
-/** Where a subscriber may commit in the middle of its work. */
+/** Decides whether a subscriber may commit partway through its work. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignedNames, declaredNames, referencedNames } from '../../../editing/scope.js';
@@ -7,8 +7,8 @@ import { isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
 /**
- * A delivery that a copy has overtaken ends with an error at its commit. No `catch` may answer that outside the database, as by a
- * refund, or go on to a call. The work must not have acknowledged, as the duplicate would do so again.
+ * True if the subscriber can commit before a statement. That commit throws if a duplicate delivery finished first, so no `catch` may
+ * then make or lead to an external call, such as a refund. Nor may the work acknowledge, as the duplicate would do so again.
  */
 export function canStopAt(state: PlanState, statement: ts.Node): boolean {
   const { steps, span } = state;
@@ -26,7 +26,7 @@ export function canStopAt(state: PlanState, statement: ts.Node): boolean {
 }
 
 /**
- * Whether a copy that succeeds does the rest of the work. One that finds the first part done, as after a claim, and leaves or
+ * True if a duplicate delivery would also do the rest of the work. One that finds the first part done, as after a claim, and exits or
  * takes another branch, would record the message, and the first delivery would then stop as its duplicate.
  */
 function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean {

@@ -73,7 +73,7 @@ function partsOf(message: ts.Expression): readonly ts.Expression[] {
   return ts.isObjectLiteralExpression(message) ? message.properties.flatMap((each) => valueOf(each) ?? []) : [message];
 }
 
-/** Whether an expression is what the client has given to the subscriber, with its headers. */
+/** True if an expression is the broker client's full message, including its headers. */
 function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>): boolean {
   if (isFromMessage(node)) return true;
   if (ts.isPropertyAccessExpression(node))

@@ -1,4 +1,4 @@
-/** How code takes and releases a lock, or checks and records its progress, outside the database. */
+/** Recognizes code that takes or releases a lock, or checks and records its progress, outside the database. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import {
@@ -18,7 +18,7 @@ const LOCK =
   /(?<![bBcC])lock|Lock(?!er)|LOCK|[mM]utex|[sS]emaphore|\b[sS]ema?\b|\blease|Lease|[sS]ynchroni[sz]ed|[eE]xclusive/;
 const ACQUIRE = /^_?(?:acquire|obtain|lock|tryLock|tryAcquire|take|enter|waitFor\w+)/;
 const RELEASE = /^_?(?:release|unlock|unLock|relinquish)/;
-/** With a lock in its name or among its arguments, such a call releases it. */
+/** Methods that release a lock if the callee's name or an argument mentions one, as in `redis.del(lockKey)`. */
 const DROP = /^_?(?:del|delete|remove|unlink|free|drop|clear|leave|eval|evalsha|evalSha)(?:[A-Z_]|$)/;
 const CONNECTION = /(?:client|conn(?:ection)?|runner|session|pool|db|tx|trx|reader|writer)[!?]?$/i;
 const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubscribe|abort|rollback|commit)/;
@@ -41,7 +41,7 @@ export function releasesLock(call: ts.CallExpression): boolean {
   if ((RELEASE.test(method) || DROP.test(method)) && LOCK.test(names.join())) return true;
   if (receiver !== null && CONNECTION.test(receiver.getText())) return false;
   if (/^_?(?:release|unlock|unLock)$/.test(method) && call.arguments.length === 0) return true;
-  if (receiver === null) return call.arguments.length === 0 && ts.isIdentifier(callee) && isHandedOver(callee);
+  if (receiver === null) return call.arguments.length === 0 && ts.isIdentifier(callee) && isReleaseCallback(callee);
   const opening = openingOf(call, receiver);
   if (opening === null) return false;
   return (
@@ -50,7 +50,7 @@ export function releasesLock(call: ts.CallExpression): boolean {
   );
 }
 
-/** Whether the function of a release has also taken the lock. */
+/** True if the function that releases a lock also acquires it. */
 export const isTakenInPlace = oncePerObject((release: ts.Node): boolean => {
   if (!ts.isCallExpression(release)) return true;
   const callee = unwrap(release.expression);
@@ -59,11 +59,11 @@ export const isTakenInPlace = oncePerObject((release: ts.Node): boolean => {
   if (findIn(enclosingFunction(release) ?? release, isAcquire) !== undefined) return true;
   return ts.isPropertyAccessExpression(callee)
     ? openingOf(release, unwrap(callee.expression)) !== null
-    : ts.isIdentifier(callee) && isHandedOver(callee);
+    : ts.isIdentifier(callee) && isReleaseCallback(callee);
 });
 
-/** `const done = await gate.enter()`, or `let done; new Promise((resolve) => (done = resolve))`. */
-function isHandedOver(name: ts.Identifier): boolean {
+/** True for a release callback: `const done = await gate.enter()`, or `let done; new Promise((resolve) => (done = resolve))`. */
+function isReleaseCallback(name: ts.Identifier): boolean {
   const declaration = findVariable(name, name.text);
   const fn = declaration === null ? null : enclosingFunction(declaration);
   if (declaration === null || fn === null || ts.isParameter(declaration)) return false;
@@ -77,7 +77,7 @@ function isHandedOver(name: ts.Identifier): boolean {
   return findIn(fn, isAssigned) !== undefined;
 }
 
-/** The earlier call in the same function that is made on a receiver, or that it is the result of. */
+/** Returns an earlier awaited call in the same function that has the same receiver, or that returned this receiver. */
 function openingOf(call: ts.CallExpression, receiver: ts.Expression): ts.CallExpression | null {
   const fn = enclosingFunction(call);
   const text = receiver.getText();
@@ -91,7 +91,7 @@ function openingOf(call: ts.CallExpression, receiver: ts.Expression): ts.CallExp
   return found !== undefined && ts.isCallExpression(found) ? found : null;
 }
 
-/** Two calls of one client with different arguments, such as two requests, are no pair. */
+/** True if the first arguments differ: the calls are then unrelated, such as two requests, and not an acquire and a release. */
 function isRemote(opening: ts.CallExpression, closing: ts.CallExpression): boolean {
   const given = closing.arguments[0]?.getText();
   return given !== undefined && given !== opening.arguments[0]?.getText();
@@ -131,7 +131,7 @@ export function accessOf(node: ts.Node): StateAccess | null {
   return found === null ? null : toStateAccess(node, found);
 }
 
-/** What a loop sleeps on, or the list in which a promise leaves its `resolve`. A loop that writes is work, which the caller rules out. */
+/** Returns the state that a loop polls, or the list in which a promise stores its `resolve`. The caller excludes loops that write. */
 export function waitsOf(node: ts.Node): readonly StateAccess[] {
   const isLoop =
     ts.isWhileStatement(node) || ts.isDoStatement(node) || (ts.isForStatement(node) && node.incrementor === undefined);
@@ -183,14 +183,14 @@ function accessByCall(call: ts.CallExpression): Access | null {
   const [key, ...rest] = call.arguments;
   const access = { target: unwrap(callee.expression), key };
   if (/^(?:has|get|exists|includes|indexof|sismember|hget|hexists)$/.test(method)) return { ...access, action: 'test' };
-  // A stack or a list of work shrinks without letting anybody in.
-  if (/^(?:pop|shift)$/.test(method) && !turnsAwayUnlessEmpty(access.target)) return { ...access, action: 'put' };
+  // Popping from a stack or a work queue releases no lock.
+  if (/^(?:pop|shift)$/.test(method) && !isBusyList(access.target)) return { ...access, action: 'put' };
   if (/^(?:delete|del|unlink|remove|srem|hdel|zrem|decr|splice|shift|pop|eval|evalsha)$/.test(method))
     return { ...access, action: 'drop' };
   const isExclusive = /nx$|^incr$/.test(method) || rest.some((each) => /\bNX\b/i.test(each.getText()));
   if (isExclusive) return { ...access, action: 'take' };
   if (!/^(?:add|set|setex|sadd|hset|push|put)$/.test(method)) return null;
-  return { ...access, action: isTested(call) || keepsOut(access.target) ? 'take' : 'put' };
+  return { ...access, action: isTested(call) || isUsedAsLock(access.target) ? 'take' : 'put' };
 }
 
 function accessByOperator(node: ts.Node): Access | null {
@@ -200,14 +200,14 @@ function accessByOperator(node: ts.Node): Access | null {
   const isKeyed = ts.isElementAccessExpression(changed);
   const target = isKeyed ? changed.expression : changed;
   if (!isKeyed && holdsTransaction(target)) return { action: 'put', target };
-  return keepsOut(target)
+  return isUsedAsLock(target)
     ? { action: isDrop ? 'drop' : 'take', target, key: isKeyed ? changed.argumentExpression : undefined }
     : null;
 }
 
 const TRANSACTION = /transaction|\b_?(?:trx|txn?)\b|queryRunner|startSession/i;
 
-/** A unit of work tests such a field to catch its own misuse, and not to keep other requests out. */
+/** True for a field that holds a transaction. A unit of work tests it to detect misuse, not as a lock. */
 function holdsTransaction(target: ts.Expression): boolean {
   const text = target.getText();
   const opens = (node: ts.Node): boolean =>
@@ -216,11 +216,11 @@ function holdsTransaction(target: ts.Expression): boolean {
     node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
     TRANSACTION.test(/^(?:await )?[\w$.]*\(/.exec(node.right.getText())?.[0] ?? '');
   if (/^this\.[_#]?(?:current|active)?(?:transaction|trx|txn?|queryRunner)$/i.test(text)) return true;
-  return text.startsWith('this.') && keepsOut(target) && findIn(target.getSourceFile(), opens) !== undefined;
+  return text.startsWith('this.') && isUsedAsLock(target) && findIn(target.getSourceFile(), opens) !== undefined;
 }
 
-/** Whether a request is turned away for what a list holds, as in `if (busy.includes(id)) return`. */
-function turnsAwayUnlessEmpty(list: ts.Expression): boolean {
+/** True if the file tests a list for an element or for being non-empty, as in `if (busy.includes(id)) return`. */
+function isBusyList(list: ts.Expression): boolean {
   const tests = (node: ts.IfStatement): readonly string[] => node.expression.getText().split(list.getText());
   return branchesIn(list.getSourceFile())
     .filter(ts.isIfStatement)
@@ -254,12 +254,12 @@ function isTested(call: ts.CallExpression): boolean {
   const holder = ts.findAncestor(call, (node) => ts.isStatement(node) || ts.isVariableDeclaration(node));
   if (holder === undefined || ts.isExpressionStatement(holder) || ts.isReturnStatement(holder)) return false;
   return ts.isVariableDeclaration(holder)
-    ? /^(?:add|sadd)$/i.test(methodOf(call)) && keepsOut(holder.name)
+    ? /^(?:add|sadd)$/i.test(methodOf(call)) && isUsedAsLock(holder.name)
     : conditionOf(holder) !== undefined;
 }
 
-/** Whether the file has a branch on some state that throws, waits or leaves without it. A cache would return what it holds. */
-const keepsOut = oncePerObject((target: ts.Node): boolean => {
+/** True if state is used like a lock: a branch on it throws, waits or exits without returning it, as a cache would. */
+const isUsedAsLock = oncePerObject((target: ts.Node): boolean => {
   const text = target.getText();
   const mentions = (root: ts.Node): boolean =>
     findIn(root, (node) => node.kind === target.kind && node.getText() === text) !== undefined;
@@ -279,7 +279,7 @@ const keepsOut = oncePerObject((target: ts.Node): boolean => {
   return branchesIn(target.getSourceFile()).some(isGuard);
 });
 
-/** `if (!this.channel) throw …` turns a request away while a field is empty, and a lock does so while it is set. */
+/** True for a null check such as `if (!this.channel) throw …`. A lock does the opposite: it rejects while the field is set. */
 function reportsAbsence(node: ts.Node): boolean {
   const isPlain = ts.isIfStatement(node) && node.elseStatement === undefined;
   return isPlain && /^[{\s]*(?:throw\b|return (?:\{\}|\[\]))/.test(node.thenStatement.getText());

@@ -14,7 +14,7 @@ export interface Model {
   readonly fields: readonly string[];
 }
 
-/** `value` is where a value comes from, and `written` is what the message calls it. */
+/** Returns the ORM model of a value, or null. `value` is its defining expression, and `written` its expression in the message. */
 export function findModelOf(code: Code, value: ts.Node, written: ts.Node): Model | null {
   if (ts.isAwaitExpression(value) && isProjection(value)) return null;
   const names = [...typeNamesOf(written), ...typeNamesOf(value), ...queriedNamesOf(bare(value))];
@@ -149,7 +149,7 @@ function fieldsOfClass(code: Code, owner: ts.ClassDeclaration, depth: number): r
   ];
 }
 
-/** Returns the keys of the object that a node stands for, that a `Schema` is made from, or that a call returns. */
+/** Returns the keys of the object literal that a node resolves to, also through `new Schema({…})` and function calls. */
 function keysOf(code: Code, given: ts.Node | undefined, depth: number): readonly string[] {
   if (given === undefined || depth > MAX_DEPTH) return [];
   const of = (node: ts.Node | undefined): readonly string[] => keysOf(code, node, depth + 1);

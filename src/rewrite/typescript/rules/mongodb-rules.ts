@@ -45,7 +45,7 @@ function checkConflicts(state: PlanState): void {
   const { code, steps, verdict } = state;
   const writes = steps.filter(isWrite);
   const update = writes.find((write) => !isInsert(code, write));
-  // A joined client repeats the first statement by itself, and all of them where that is safe.
+  // A joined client retries the first statement on a conflict, and all statements where that is safe.
   const isRepeated =
     code.isJoined &&
     ((update === writes[0] &&
@@ -61,12 +61,12 @@ function checkConflicts(state: PlanState): void {
     });
 }
 
-/** Whether a write of the span can meet another writer of its document. */
+/** True if the span has a MongoDB write other than an insert, which can conflict with a concurrent writer. */
 export function mayConflict({ code, steps }: PlanState): boolean {
   return code.context.service.database === 'mongodb' && steps.filter(isWrite).some((write) => !isInsert(code, write));
 }
 
-/** A service that opens transactions already, or names a replica set in its source, cannot run on a standalone server. */
+/** True if the service evidently has a replica set: it opens transactions, or its source or Compose file names one. */
 const hasReplicaSet = oncePerService((code: Code, _: null): boolean => {
   // Tests on mongodb-memory-server get a standalone server by default, whatever Compose starts.
   const { workspace, service } = code.context;
@@ -77,7 +77,7 @@ const hasReplicaSet = oncePerService((code: Code, _: null): boolean => {
   );
 });
 
-/** A new document has no other writer. */
+/** True if a write inserts a new document, which cannot conflict with another writer. */
 function isInsert(code: Code, step: QueryStep): boolean {
   const text = step.node.getText().slice(step.root.end - step.node.getStart());
   const [, method = ''] = /\.\s*(?!collection\b|db\b|set\b)(\w+)\s*[(<]/.exec(text) ?? [];
@@ -109,7 +109,7 @@ function checkCollection(state: PlanState, write: QueryStep): void {
     });
 }
 
-/** A collection is named after its model, in lower case and in the plural. */
+/** Reduces a model or collection name to a common stem, since a collection is its model's lower-case plural. */
 function normalize(name: string): string {
   return name.toLowerCase().replace(/(?:ies|es|s|y|e)$/, '');
 }
@@ -140,7 +140,7 @@ function namesIn(code: Code, node: ts.Node | undefined): readonly string[] {
 
 interface SpecialCollection {
   readonly option: ts.Node;
-  /** Of its models and of the collection. Empty if the source does not tell. */
+  /** The names of the collection and its models. Empty if unknown. */
   readonly names: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Says what storing a message means for the rows that it holds, and for code that depends on its bytes. */
+/** Builds warnings about storing a message: secrets in the rows that it contains, and hashes that depend on its exact bytes. */
 import { findEventName, type Finding, type Publish } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../editing/ast.js';
@@ -49,7 +49,7 @@ function partsOf(code: Code, publish: Publish): readonly Part[] {
   return (site?.arguments ?? []).map((node) => ({ node, frame, isWhole: false }));
 }
 
-/** A value in a message whose fields the message does not list. */
+/** An object, such as a row, that goes into a message whole and not field by field. */
 interface Held {
   readonly node: ts.Node;
   readonly model: Model | null;
@@ -79,7 +79,7 @@ function findRecords(code: Code, part: Part, depth: number): readonly Held[] {
   return part.isWhole || isRecord(part.node) || isRecord(node) ? [{ node: part.node, model }] : [];
 }
 
-/** Returns the value of which an expression keeps all fields. */
+/** Returns `row` for an expression that copies all its fields, such as `row.toJSON()` or `JSON.stringify(row)`. */
 function findCopiedRow(node: ts.Node): ts.Expression | null {
   if (ts.isPropertyAccessExpression(node)) return node.name.text === 'dataValues' ? node.expression : null;
   if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return null;
@@ -107,7 +107,7 @@ function isRecord(node: ts.Node): boolean {
   );
 }
 
-/** The database stores JSON values and not their bytes, which matters only to a signature or a hash. */
+/** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
 function bytesNotes(code: Code, findings: readonly Finding[]): readonly string[] {
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
   const senders = findings

@@ -12,7 +12,7 @@ import { questionId, type Verdict } from '../../engine/verdict.js';
 import { indexOf } from '../trace/step-index.js';
 import { supports } from '../../../generate/code/api-level.js';
 
-/** What the rules of one rewrite work on. */
+/** The state that all rules share while one handler or subscriber is planned. */
 export interface PlanState {
   readonly code: Code;
   /** The handler or subscriber. */
@@ -31,15 +31,15 @@ export interface PlanState {
 
 export type Statements = readonly [ts.Statement, ...ts.Statement[]];
 
-/** What the rules may ask of the form that edits the span. */
+/** The edits that rules can request from the rewrite form. */
 export interface SpanEdits {
   /** Puts a query into the transaction, by its root, or makes the transaction wait for work that is not awaited. */
   wrap(node: ts.Node, name: 'enlist' | 'waitFor'): void;
   /** Makes a call wait for the commit. */
   defer(node: ts.Node, mode: SendMode): void;
-  /** Makes consecutive statements wait for the commit. Missing in a form that cannot. */
+  /** Defers consecutive statements until after the commit. Undefined if the form does not support it. */
   deferBlock?(statements: Statements, mode: SendMode): void;
-  /** Commits the work so far before a statement. Missing in a form that cannot. */
+  /** Commits the work so far before a statement. Undefined if the form does not support it. */
   commitBefore?(statement: ts.Node): void;
   isEnlisted(step: QueryStep): boolean;
 }
@@ -84,8 +84,8 @@ export function handlerQuestionId({ subject: handler }: PlanState, kind: string,
 }
 
 /**
- * The id of a question about a call, which is the same for every handler that reaches it. An answer for this handler alone comes
- * first, and that id is used, too, if the common answer is no choice here.
+ * Returns the question id for a call, normally shared by all handlers that reach it. Returns the handler's own id if that
+ * has an answer, or if the shared answer is not among `choices`.
  */
 function findCallId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
   const own = handlerQuestionId(state, kind, call);
@@ -95,7 +95,7 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
   const common = questionId(kind, fileOf(call), holders, calleeOf(call));
   const { verdict, steps } = state;
   const fits = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
-  // Then that answer is about the handler's own call of the same function.
+  // If so, the answer under that id is about the handler's own call of the same function.
   const isTaken = (): boolean =>
     steps.some(
       (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
@@ -104,7 +104,7 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
   return verdict.answerTo(common) === undefined || fits(common) || common in verdict.answered ? common : own;
 }
 
-/** Two calls of one function share their question. The one for which that answer is no choice gets a question of its own. */
+/** Returns the question id for a call. Calls of one function share it, unless its answer is not among this call's `choices`. */
 export function callQuestionId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
   const id = findCallId(state, kind, call, choices);
   const values = choices.map(({ value }) => value);

@@ -1,3 +1,4 @@
+/** Checks that a span's queries use the connection pool and the database that hold the outbox. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
 import { Code } from '../trace/code.js';
@@ -25,7 +26,7 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
   // `useDb` leads to another database without a pool of its own.
   if (chosen.length === 0 || !isSingle || hasRival || isInSources(code, '.useDb(')) return false;
   if (others.length === 0) return true;
-  // A call that was written by hand may join any of them.
+  // A hand-written `joinPool` call may join any of the pools.
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
   const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
@@ -53,7 +54,7 @@ export function pointsToOtherPool({ code }: PlanState, queries: readonly QuerySt
   });
 }
 
-/** Whether a pool goes into an object or a collection, from which any code could take it. */
+/** True if a pool escapes into an object or a collection, where any code could reach it. */
 function isHandedOn(at: ts.Node, name: string): boolean {
   const keeps = ({ parent }: ts.Node): boolean =>
     ts.isNewExpression(parent) ||
@@ -75,7 +76,7 @@ const findForeignScopes = oncePerService((code, _: null) =>
     .map((scope) => ({ scope, paths: [...pathsTo(code, scope)] })),
 );
 
-/** A scope inside one of another generated folder would commit by itself, and could wait for the other's locks. */
+/** Refuses nesting with a scope from another generated folder: the inner one would commit separately and could deadlock. */
 export function checkForeignScopes({ code, span, verdict }: PlanState): void {
   const { service } = code.context;
   const foreign = findForeignScopes(code, null);
@@ -92,7 +93,7 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
     );
 }
 
-/** A library's rows land in the database of whichever application runs it, and its relay reads only one. */
+/** Warns or asks if several applications run this library: its rows go to each one's database, but its relay reads only one. */
 export function checkRunners({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);

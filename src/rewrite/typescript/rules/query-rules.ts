@@ -1,3 +1,4 @@
+/** Rules that put a span's queries into the scope's transaction, or refuse those that cannot join it. */
 import { transactionsOf, type Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -97,7 +98,7 @@ export function checkMembership(state: PlanState): void {
     state.verdict.refuse('query-unsupported', `${describe(held.node)} cannot run inside the scope's transaction.`);
 }
 
-/** A scope cannot hold back the commit of a transaction that began before it, so a later message would not be stored. */
+/** Refuses transaction boundaries that the scope cannot control. It cannot delay the commit of a transaction begun before it. */
 function checkCommit(state: PlanState): void {
   const isBoundary = ({ action, node }: QueryStep): boolean =>
     action === 'transaction' || action === 'commit' || node.getText().includes('.commitTransaction(');
@@ -119,7 +120,7 @@ function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'table-lock', node), ...tableLockQuestion(describe(node)) });
 }
 
-/** Asks about queries whose caught error skips a publish. Savepoints are for all queries or none, so beside other caught errors none can roll back. */
+/** Decides whether a write is kept when a caught query error skips its publish. Savepoints apply to all queries or none, so with them it cannot roll back. */
 function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoints: boolean): boolean {
   if (query === undefined) return false;
   const { verdict, kind, code } = state;
@@ -142,7 +143,7 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
   return (canKeep ? verdict.assume(decision, 'keep', note) : verdict.decide(decision)) === 'keep';
 }
 
-/** Reads that end before the first write stay as they are, and so do queries that are only passed on as a subquery. */
+/** False for queries that stay unchanged: reads that end before the first write, and subqueries. */
 function isRelevant(state: PlanState, step: QueryStep): boolean {
   if (step.action !== 'read') return true;
   const { lost } = flowOf(step, true);
@@ -194,7 +195,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   }
 }
 
-/** Whether nothing has started a lazy query on its way up to a level. To return it from an async function does. */
+/** True if a lazy query has not started by the time it reaches a level. Returning it from an async function starts it. */
 function isStillBuilder(step: QueryStep, { frame }: Level): boolean {
   const levels = levelsOf(step);
   const at = levels.findIndex((level) => level.frame === frame);
@@ -210,7 +211,7 @@ function chainEndOf(start: ts.Node): ts.Node {
   return goesOn ? chainEndOf(parent.parent) : start;
 }
 
-/** Whether a query is built up in a variable whose own step follows. */
+/** True if a query builder is kept in a variable that a later step awaits or returns. */
 function isRunLater({ steps }: PlanState, { node, frame }: QueryStep): boolean {
   const { parent } = node;
   const name = ts.isVariableDeclaration(parent) ? parent.name.getText() : /^[\w$]*/.exec(node.getText())?.[0];
@@ -219,7 +220,7 @@ function isRunLater({ steps }: PlanState, { node, frame }: QueryStep): boolean {
   return indexOf(steps).queries.all.some((step) => isRun(step) && /^(?:awaited|returned)$/.test(useOf(step.node).kind));
 }
 
-/** On a joined pool, the code's own transactions share one connection, which cannot tell whose message is whose. */
+/** Checks nested transactions. On a joined pool they share one connection, so a message cannot be attributed to one of them. */
 function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]): void {
   const ownOf = (step: Step): Level | undefined => levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
   const inner = steps
@@ -248,7 +249,7 @@ function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]
     );
 }
 
-/** In `outer ? work(outer) : db.transaction(work)`, a call that passes its transaction opens none. */
+/** True for `outer ? work(outer) : db.transaction(work)` if the caller passes `outer`, so that no transaction is opened. */
 function isFallback({ frame: { fn, site } }: QueryStep): boolean {
   const given = site !== null && ts.isCallExpression(site) ? site.arguments : [];
   const outer =
@@ -298,7 +299,7 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: Step, s
     : [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
 }
 
-/** A query on a connection or transaction takes part only if the span opens that. */
+/** Refuses a query on an explicit connection or transaction, unless the span opens that handle. */
 function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void {
   const { steps, verdict, code } = state;
   if (step.enlistment !== 'session' || (code.isJoined && isInCallersTransaction(state, step))) return;
@@ -319,7 +320,7 @@ function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void
     );
 }
 
-/** A joined pool notices the transaction of a caller, but not a connection that has none. A subscriber has no caller. */
+/** True if a query runs in a caller's transaction, which a joined pool detects, unlike a bare connection. A subscriber has no caller. */
 function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: QueryStep): boolean {
   if (orm.id === 'knex' || orm.id === 'sequelize') return true;
   const writes = findings.flatMap((finding) => finding.writes);
@@ -347,7 +348,7 @@ function checkCovered(state: PlanState): void {
         'no-codemod',
         `The write through '${orm}' (${file}:${line}) cannot be put into a transaction. Store the event by hand, with 'store' in the transaction of the write.`,
       );
-    // A function of a repository is reached on several ways, and the scan tells of one of them.
+    // A repository function can be reached by several call paths, and the scan reports only one.
     const isOnWay = (step: Step): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     const bypasses = (step: QueryStep): boolean =>
@@ -421,7 +422,7 @@ function passesHandle(step: Step): boolean {
 const OUTER =
   'In a transaction that is open around the scope, the events are stored there and sent after its commit. A send that fails is then logged, and no longer rolls that transaction back.';
 
-/** Writes on two connections cannot commit with one event. */
+/** Refuses if one write is in an outer transaction and another bypasses it: two connections cannot commit with one event. */
 function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict'>, inside: Write): void {
   const beside = findings
     .flatMap(({ writes }) => writes)
