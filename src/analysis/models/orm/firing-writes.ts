@@ -1,3 +1,4 @@
+/** Finds the writes that fire an ORM hook, to decide whether the hook runs inside a transaction. */
 import { getOrMake } from '../../../core/memo.js';
 import type { WriteEffect } from '../../domain/effects.js';
 import type { Occurrence } from '../../domain/occurrences.js';

@@ -1,3 +1,4 @@
+/** Recognises writes that store an event in a table, such as a project's own outbox. */
 import { OUTBOX } from '../../../core/finding.js';
 import type { Heuristic } from '../../../core/heuristic.js';
 import type { PublishEffect, WriteEffect } from '../../domain/effects.js';

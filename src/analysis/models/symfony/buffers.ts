@@ -1,3 +1,4 @@
+/** Finds code that collects messages in a list for an end-of-request listener to publish. */
 import type { Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
 import { SYNTAX } from '../../../ir/php.js';
 import { visitSteps } from '../../../ir/visit.js';

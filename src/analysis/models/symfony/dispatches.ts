@@ -1,3 +1,4 @@
+/** Records the outcome of each Messenger `dispatch` call site. */
 import { getOrMake } from '../../../core/memo.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
 import { expressionsBelow } from '../../../ir/visit.js';

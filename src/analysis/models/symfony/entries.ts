@@ -1,3 +1,4 @@
+/** Models how Symfony, Doctrine and bundles call entry points, with the flushes and transactions around them. */
 import { apiPlatform, flushOf } from '../../../adapters/symfony-bundles.js';
 import type { Entry } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
