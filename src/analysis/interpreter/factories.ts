@@ -35,7 +35,7 @@ export function madeObjects(state: InterpreterState, symbol: Symbol, members: re
   const declared = makers.flatMap((maker) =>
     'object' in maker ? alternatives(valueAt(state, maker.file, null, maker.object)) : [],
   );
-  state.instances.set(key, eachOf(declared)); // a function may need one itself, or only give one of them
+  state.instances.set(key, eachOf(declared)); // a factory may depend on one of these, or just return it
   const made = eachOf([...declared, ...makers.flatMap((maker) => ('id' in maker ? madeBy(state, maker) : []))]);
   const chosen = alternatives(made).length > MOST ? UNKNOWN : made;
   state.instances.set(key, chosen);
@@ -94,7 +94,8 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   for (const { file, functions, top } of program.files.values()) {
     if (isOfTests(file)) continue;
     for (const { id, parent, classId, returns, hasBody } of functions) {
-      const makes = parent === null && classId === null && hasBody ? givenBy(program, { file, type: returns }) : null;
+      const makes =
+        parent === null && classId === null && hasBody ? producedType(program, { file, type: returns }) : null;
       if (makes !== null) note({ file, makes, id });
     }
     for (const step of top) {
@@ -105,7 +106,7 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   return found;
 }
 
-function givenBy(
+function producedType(
   program: Program,
   {
     file,
@@ -114,17 +115,17 @@ function givenBy(
   }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
 ): Written | null {
   if (type?.kind === 'function')
-    return isLater === true ? null : givenBy(program, { file, type: type.args[0], isLater: true });
+    return isLater === true ? null : producedType(program, { file, type: type.args[0], isLater: true });
   if (type?.kind !== 'reference') return null;
   if (type.name === 'Promise' || type.name === 'Effect.Effect')
-    return givenBy(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
+    return producedType(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
   const symbol = isLater === true ? null : symbolOf(program, file, type);
   const alias =
     symbol?.kind === 'alias'
       ? program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name)?.type
       : undefined;
   return symbol?.kind === 'alias' && alias?.kind === 'function'
-    ? givenBy(program, { file: symbol.file, type: alias })
+    ? producedType(program, { file: symbol.file, type: alias })
     : { file, type, ...(isLater === true ? { isLater } : {}) };
 }
 

@@ -25,7 +25,7 @@ export function memberOrHung(state: InterpreterState, frame: Frame, value: Value
     own.kind === 'unknown' &&
     value.kind === 'external' &&
     state.catalog.isForeign(value.module) &&
-    namesAsked(state).decorated.has(name);
+    nameIndex(state).decorated.has(name);
   const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), own) : own;
   return found.kind === 'unknown' && found.foreign === undefined && DATA_ACCESS_OBJECT.test(name)
     ? { kind: 'unknown', foreign: 'data-access' }
@@ -38,15 +38,15 @@ export function memberOrHung(state: InterpreterState, frame: Frame, value: Value
  */
 function resolvePropertyByName(state: InterpreterState, file: string, name: string): Value {
   const { byName } = state;
-  if (!namesAsked(state).all.has(name)) return UNKNOWN;
+  if (!nameIndex(state).all.has(name)) return UNKNOWN;
   if (!byName.known.has(name)) {
-    // While one is sought, the others may not be found yet: what is seen then is not kept.
+    // A lookup nested in another may be incomplete, so its callers are not memoized.
     if (byName.isSeeking) state.kept.changes += 1;
     else byName.known.set(name, seek(state, name));
   }
   const all = alternatives(seenFrom(state, file, byName.known.get(name)));
-  const [thing, other] = all.length > 1 ? all.filter((each) => !isIdle(state, each)) : all;
-  return thing === undefined || other !== undefined || !isThing(state, thing) ? UNKNOWN : supposed(thing);
+  const [thing, other] = all.length > 1 ? all.filter((each) => !isStub(state, each)) : all;
+  return thing === undefined || other !== undefined || !isService(state, thing) ? UNKNOWN : asGuess(thing);
 }
 
 function seek(state: InterpreterState, name: string): Extension {
@@ -56,7 +56,7 @@ function seek(state: InterpreterState, name: string): Extension {
   try {
     runPutting(state, name);
   } finally {
-    // Code that nests too deeply ends the run of the entry, and not the search for other names.
+    // Too deep a nesting aborts the current entry, but must not block later lookups.
     state.byName.isSeeking = false;
     Object.assign(state, { budget, depth, cuts, cut });
   }
@@ -64,7 +64,7 @@ function seek(state: InterpreterState, name: string): Extension {
 }
 
 /** True for a stub whose members are all empty functions: `{ publish: async () => {} }`. */
-function isIdle({ program }: InterpreterState, value: Value): boolean {
+function isStub({ program }: InterpreterState, value: Value): boolean {
   return (
     value.kind === 'object' &&
     value.fields.size > 0 &&
@@ -75,7 +75,7 @@ function isIdle({ program }: InterpreterState, value: Value): boolean {
 }
 
 /** Marks a value as guessed from its name: its effects are reported with less confidence, and not rewritten. */
-function supposed(thing: Value): Value {
+function asGuess(thing: Value): Value {
   return thing.kind === 'external'
     ? { ...thing, isUncertain: true }
     : thing.kind === 'instance'
@@ -84,7 +84,7 @@ function supposed(thing: Value): Value {
 }
 
 /** True for a service or client, as opposed to plain data or a transaction, which differs on each use. */
-function isThing(state: InterpreterState, value: Value): boolean {
+function isService(state: InterpreterState, value: Value): boolean {
   if (value.kind === 'external')
     return value.transaction.kind === 'none' && state.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
   if (value.kind === 'instance') return value.transaction.kind === 'none';
@@ -98,7 +98,7 @@ function isThing(state: InterpreterState, value: Value): boolean {
 
 /** The groups of functions that the project gathers from plug-ins. */
 export function groupsOf(state: InterpreterState): Groups {
-  return namesAsked(state).groups;
+  return nameIndex(state).groups;
 }
 
 interface Names {
@@ -109,7 +109,7 @@ interface Names {
 }
 
 /** Collects receiver names of possible writes and publishes (`bus` in `ctx.bus.emit(…)`), and names registered by `server.decorate('request', 'bus', bus)`. */
-const namesAsked = oncePerObject((state: InterpreterState): Names => {
+const nameIndex = oncePerObject((state: InterpreterState): Names => {
   const decorated = new Set<string>();
   const groups = noGroups();
   for (const facts of state.program.files.values()) {

@@ -21,7 +21,7 @@ export function namedByFolder(state: InterpreterState, from: string, name: strin
   if (found === undefined || yields === undefined) return UNKNOWN;
   const whole = state.program.exportOf(found.file, '*default');
   if (yields === 'exports') return valueOfSymbol(state, whole ?? { kind: 'namespace', file: found.file });
-  // Whoever has no use for the models of the framework keeps those of another library there.
+  // The folder may hold another library's models instead of the framework's.
   const own = whole === null ? UNKNOWN : valueOfSymbol(state, whole);
   return own.kind === 'external' || own.kind === 'class' ? own : externalOf(yields, { target: name });
 }

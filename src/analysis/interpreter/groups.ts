@@ -62,7 +62,7 @@ export function callInGroup(
   if (fn === null) return null;
   const key = functionKey(fn.file, fn.id);
   const wasCalled = state.called.has(key);
-  // Plug-ins add to the context: what is known of it from where it is made would hide that.
+  // Plug-ins extend the context, and its value at construction would hide their additions.
   const args = call.args.map((arg) =>
     arg.kind === 'external' && state.contextTypes.has(`${arg.module}:${arg.type}`) ? UNKNOWN : arg,
   );

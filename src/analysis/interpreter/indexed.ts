@@ -34,7 +34,7 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
     state.catalog.type(`${object.module}:${object.type}`)?.puts !== undefined
   )
     return memberValue(state, frame, object, index.value);
-  // What an entity is asked for may be a list of them: `orders[0]`.
+  // A query for an entity may return a list: `orders[0]`.
   if (
     object.kind === 'external' &&
     index.kind !== 'string' &&
@@ -52,7 +52,7 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
             .slice(0, MOST_EXPORTS);
     return union(...names.map((name) => memberValue(state, frame, object, name)));
   }
-  // One of the things that a package without an adapter has there: `kafka.publishers[topic].publish(order)`.
+  // An element of a value from a package without an adapter: `kafka.publishers[topic].publish(order)`.
   if (object.kind === 'symbol' && state.catalog.isForeign(object.module)) return object;
   if (object.kind !== 'object') return UNKNOWN;
   if (index.kind !== 'string') handOver(state, [object]); // any of them may be meant

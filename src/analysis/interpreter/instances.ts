@@ -17,9 +17,9 @@ function findInstances(state: InterpreterState, symbol: Symbol): Value {
   const all = state.program.concreteClasses(symbol);
   const own = symbol.kind === 'class' ? all.filter((ref) => ref.file === symbol.file && ref.id === symbol.id) : [];
   const [self] = own;
-  const chosen = self !== undefined && !standsForOthers(state, self) ? own : all;
+  const chosen = self !== undefined && !isAbstractInEffect(state, self) ? own : all;
   const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
-  // Of a class with decorators, a container gives that very one.
+  // A container injects exactly a decorated class, never a subclass.
   const others =
     chosen === own && self !== undefined && state.program.classFact(self).decorators.length === 0
       ? all.filter((ref) => ref !== self)
@@ -37,7 +37,7 @@ export function classesLeftOut(possible: readonly Value[]): readonly ClassRef[] 
 }
 
 /** True for a class that is abstract in effect: it is undecorated, never constructed, and has a method that is empty or only throws. */
-function standsForOthers({ program }: InterpreterState, ref: ClassRef): boolean {
+function isAbstractInEffect({ program }: InterpreterState, ref: ClassRef): boolean {
   const { decorators, methods } = program.classFact(ref);
   return (
     decorators.length === 0 &&

@@ -52,7 +52,7 @@ export function invoke(
   // The classes of a joined pool have common method names, so a call on an unknown object can seem to lead there.
   if (fn.file.includes('/pool/') && state.isScopeRuntime(fn.file)) return { value: UNKNOWN, ref };
   const [home, preset] = [homeOf(state, fn.file, fact), fn.preset ?? []];
-  // Kept by the function, and called by nobody that the code shows: they run on their own.
+  // Callbacks escape: if the callee stores them and no visible code calls them, they run as entries.
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);
   const isOwnBus = state.model.enter(state, frame, fn, call) === true;
   const { recursions } = state;
@@ -116,7 +116,7 @@ export function invoke(
       fact.isAsync,
     );
   }
-  // What the listeners of a bus write is their own matter, but an awaited hook may be part of the caller's work.
+  // Writes by a bus's listeners do not count for the caller, but an awaited hook may be part of the caller's work.
   if (isOwnBus && writes && call.fact.waited && HOOK_RUNNER.test(`${ref.name} ${dotted(call.fact.callee) ?? ''}`))
     pushDoubt(frame, call, 'write', ref.name);
   if (callback !== null) runCallbacks(state, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);

@@ -45,7 +45,7 @@ export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Ste
       runSteps(state, round, step.body);
       frame.reads ||= round.reads;
     }
-    // What a round has handed over to be called later, `bus.on(name, () => listener.hear())`, has the item of that round.
+    // A closure that runs later, `bus.on(name, () => listener.hear())`, may have captured any iteration's item.
     if (step.binding !== null && rounds.length > 1) bind(state, frame, step.binding, union(...rounds));
   });
   if (body.length > 0)
@@ -130,7 +130,7 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
   if (all.length > 1 && all.length <= MOST_ITEMS && (listensByName(body) || isPerMethod(all, body))) return all;
-  const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
+  const items = all.filter(({ kind }) => kind !== 'unknown'); // items that the project does not supply
   const isList =
     items.length > 1 &&
     items.length <= MOST_STEPS &&

@@ -63,7 +63,7 @@ function heldUnder(map: MapValue, name: string): Value {
   const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
   if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
   const found = [...own, ...map.values];
-  const declared = found.some(tells)
+  const declared = found.some(isInformative)
     ? []
     : map.declared.map((value) => (value.kind === 'array' ? { ...value, items: [...value.items] } : value));
   return varying(orElse(union(...found, ...declared), OF_THE_LANGUAGE));
@@ -73,8 +73,8 @@ function isList({ kind }: Value): boolean {
   return kind === 'array';
 }
 
-function tells(value: Value): boolean {
-  return value.kind === 'array' ? value.items.some(tells) : value.kind !== 'unknown';
+function isInformative(value: Value): boolean {
+  return value.kind === 'array' ? value.items.some(isInformative) : value.kind !== 'unknown';
 }
 
 /** Stores a value, ignoring plain data. Only the first `MOST_ITEMS` keys are tracked separately. */
@@ -82,24 +82,24 @@ function put(map: MapValue, name: string | null, value: Value): void {
   if (name !== null && (map.keyed.has(name) || map.keyed.size < MOST_ITEMS)) {
     const own = map.keyed.get(name) ?? [];
     map.keyed.set(name, own);
-    for (const each of alternatives(value)) if (isThing(each) || isList(each)) addItem(own, each);
+    for (const each of alternatives(value)) if (isTracked(each) || isList(each)) addItem(own, each);
     return;
   }
-  // Whoever does not know the key may have found what he puts there under all of them.
+  // With an unknown key, skip lists and items that may have been read from the known keys.
   const known = new Set(
     [...map.keyed.values()].flat().flatMap((each) => (each.kind === 'array' ? [each, ...each.items] : [each])),
   );
   for (const each of alternatives(value)) {
     if (each.kind !== 'array') {
-      if (isThing(each)) addItem(map.values, each);
+      if (isTracked(each)) addItem(map.values, each);
     } else if (!known.has(each)) {
-      const items = each.items.filter((item) => isThing(item) && !known.has(item));
+      const items = each.items.filter((item) => isTracked(item) && !known.has(item));
       if (items.length > 0) addItem(map.values, { kind: 'array', items });
     }
   }
 }
 
-function isThing(value: Value): boolean {
+function isTracked(value: Value): boolean {
   return (
     mayBeStatement(value) ||
     value.kind === 'external' ||

@@ -246,7 +246,7 @@ function findMethod(
   isStatic: boolean,
 ): { file: string; id: number } | null {
   for (const cls of chainOf(state, ref)) {
-    // Of a pair of accessors, the one that gives the value.
+    // Take the getter of an accessor pair.
     const method = state.program.classFact(cls).methods.find((candidate) => {
       if (candidate.name !== name) return false;
       const fact = state.program.functionFact(cls.file, candidate.id);
@@ -281,7 +281,7 @@ function instanceMember(
   const own = value.connections?.get(name);
   if (own !== undefined) return ownConnection(state, own, field);
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
-  if (isKnown(field)) return asMethod(state, kept(ownAmong(field, value), value.transaction), value);
+  if (isKnown(field)) return asMethod(state, withTransaction(ownAmong(field, value), value.transaction), value);
   const base = externalBase(state, value.ref);
   return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
 }
@@ -296,9 +296,9 @@ function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance'
 }
 
 /** Propagates an object's transaction to the value of its field. */
-function kept(field: Value, transaction: TransactionRef): Value {
+function withTransaction(field: Value, transaction: TransactionRef): Value {
   if (transaction.kind === 'none') return field;
-  if (field.kind === 'union') return union(...field.of.map((each) => kept(each, transaction)));
+  if (field.kind === 'union') return union(...field.of.map((each) => withTransaction(each, transaction)));
   return field.kind === 'external' || field.kind === 'instance' ? { ...field, transaction } : field;
 }
 
@@ -307,7 +307,7 @@ export function fieldValue(state: InterpreterState, ref: ClassRef, name: string)
   const assigned = memberKey(ref, name);
   const key = ref.madeAt === undefined ? assigned : `${assigned}@${ref.madeAt}`;
   const known = state.fields.get(key);
-  // What was not known where a cycle ended may have been assigned since.
+  // A value memoized as unknown to break a cycle may have been assigned since.
   if (known !== undefined) return lookAt(state.lists, isTold(known) ? known : (state.assigned.get(assigned) ?? known));
   state.fields.set(key, UNKNOWN);
   let value: Value = UNKNOWN;
@@ -341,7 +341,7 @@ export function fieldValue(state: InterpreterState, ref: ClassRef, name: string)
 }
 
 /** True if the value is more precise than the field's type: an instance with an allocation site, or a list such as `[new Charge(), new Ship()]`. */
-function isToldApart(value: Value): boolean {
+function isMorePreciseThanType(value: Value): boolean {
   return value.kind === 'instance'
     ? value.ref.madeAt !== undefined
     : value.kind === 'array' && value.items.length > 1 && value.items.every(({ kind }) => kind === 'instance');
@@ -355,10 +355,14 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
   const declared = field === undefined ? UNKNOWN : injectedInto(state, ref.file, field, inFile);
   if (declared.kind === 'array' || (declared.kind === 'instance' && isMadeOften(state.program, declared.ref))) {
     const own = field?.value == null ? constructorField(state, ref, name, heir) : inFile(ref.file, field.value);
-    return isToldApart(own) ? own : declared;
+    return isMorePreciseThanType(own) ? own : declared;
   }
-  // Of a function, the code says more than its type.
-  if (declared.kind !== 'unknown' && declared.kind !== 'maker' && !isOfSomeOne(state, declared, field?.value ?? null)) {
+  // For a function, the initializer is more precise than the declared type.
+  if (
+    declared.kind !== 'unknown' &&
+    declared.kind !== 'maker' &&
+    !needsInitializer(state, declared, field?.value ?? null)
+  ) {
     return field?.value == null ? completed(state, declared, () => constructorField(state, ref, name, heir)) : declared;
   }
   const initial =
@@ -371,7 +375,7 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
       self: instanceOf(ref),
     });
   const given = constructorField(state, ref, name, heir);
-  // `this.data = {}` waits for what start-up puts there.
+  // `this.data = {}` is a placeholder that start-up code replaces.
   const isEmpty = given.kind === 'object' && given.fields.size === 0;
   if (isTold(given) && !isEmpty) return given;
   const later = assignedLater(state, {
@@ -385,7 +389,7 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
 }
 
 /** True if the initializer may identify what the type does not: which queue, topic, table, router or new in-process bus the field holds. */
-function isOfSomeOne({ catalog }: InterpreterState, value: Value, given: Expression | null): boolean {
+function needsInitializer({ catalog }: InterpreterState, value: Value, given: Expression | null): boolean {
   if (value.kind !== 'external' || value.token !== null) return false;
   const type = `${value.module}:${value.type}`;
   return (

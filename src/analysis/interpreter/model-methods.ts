@@ -9,7 +9,7 @@ import { handOver } from './closures.js';
 import { asMethod } from './prototypes.js';
 import type { InterpreterState } from './state.js';
 
-/** What the project adds to models and schemas of a package: their methods, under the name of the model, or of a schema where it is made. */
+/** Methods that the project adds to a library's models and schemas, keyed by model name or by the schema's allocation site. */
 export type Methods = Map<string, Map<string, Value>>;
 
 /** Keyed by the methods of a schema, which all values of that schema share. */
@@ -20,7 +20,7 @@ export function modelsOf({ extra }: ExternalValue): readonly string[] {
   return extra === null ? [] : [...(modelsBySchema.get(extra) ?? [])];
 }
 
-/** A model or a schema with the methods that the project gives it, those of the schema that it is made of among them. Of one model there are many values. */
+/** Attaches the shared method table to a model or schema, and copies in the methods of the schemas that it is made from. */
 export function withMethods(
   state: InterpreterState,
   value: ExternalValue,
@@ -47,7 +47,7 @@ export function extended(
   model: ExternalValue,
   own: readonly (readonly [string, Value])[],
 ): ExternalValue {
-  // All that know it by its name see the same.
+  // All references to the model share one method table.
   const methods = [...state.added.values()].find((each) => each === model.extra) ?? new Map(model.extra ?? []);
   const made = { ...model, extra: methods };
   for (const [name, each] of own) {
@@ -59,7 +59,7 @@ export function extended(
   return made;
 }
 
-/** Notes `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. False: nothing of the kind. */
+/** Records `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. Returns false for other assignments. */
 export function noteMethod(
   state: InterpreterState,
   target: Extract<Expression, { kind: 'member' }>,
@@ -76,7 +76,7 @@ export function noteMethod(
   return owner.kind === 'external' && add(state, owner, target.object.name, target.name, value);
 }
 
-/** Notes the methods of an object, or one that is given behind its name. False: the owner collects none there. */
+/** Records methods passed as an object, or as a name and a function. Returns false if the owner takes none under `into`. */
 export function noteMethods(
   state: InterpreterState,
   owner: Value,
@@ -91,7 +91,7 @@ export function noteMethods(
 /** Stands for every model of a type. */
 const EVERY = '*';
 
-/** Notes the methods that a call gives the models of a client. */
+/** Records the methods that a client extension adds to the client's models. */
 export function noteModelMethods(
   { added }: InterpreterState,
   { anyMember, extendsMembers }: TypeShape,
@@ -108,7 +108,7 @@ export function noteModelMethods(
   }
 }
 
-/** Such a method of a model; undefined: it was given none of this name. */
+/** Returns the method of this name that the project added to a model, if any. */
 export function findModelMethod(
   { added }: InterpreterState,
   { module, type, target }: ExternalValue,
@@ -119,7 +119,7 @@ export function findModelMethod(
     : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
 }
 
-/** Whether it is a model that is known by its name alone, and may have yet to be made: `mongoose.models.Order || mongoose.model('Order', schema)`. */
+/** True for a model that was only looked up by name and may not exist yet: `mongoose.models.Order || mongoose.model('Order', schema)`. */
 export function isOnlyNamed({ catalog }: InterpreterState, value: Value): boolean {
   return (
     value.kind === 'external' &&
@@ -129,7 +129,7 @@ export function isOnlyNamed({ catalog }: InterpreterState, value: Value): boolea
   );
 }
 
-/** Notes what a class has that a schema is given, `schema.loadClass(OrderMethods)`, and what that extends. */
+/** Records the methods of a class and its bases for `schema.loadClass(OrderMethods)`. */
 export function noteClass(state: InterpreterState, owner: ExternalValue, given: Value | undefined): void {
   if (given?.kind !== 'class') return;
   for (const { file, id } of chainOf(state, given.ref).toReversed())
@@ -151,7 +151,7 @@ function add(state: InterpreterState, owner: ExternalValue, through: string, nam
   const methods = self === undefined ? undefined : [...state.added.values()].find((each) => each === owner.extra);
   if (self === undefined || methods === undefined) return false;
   const made = externalOf(self, { target: owner.target, extra: methods });
-  // A method of a class that gives what it has to a schema is called on the model from then on.
+  // A class method that is copied to a schema has the model as its receiver.
   const method =
     value.kind === 'function' &&
     value.self.kind === 'unknown' &&
@@ -165,7 +165,7 @@ function add(state: InterpreterState, owner: ExternalValue, through: string, nam
   return true;
 }
 
-/** The class that an ORM keeps under its name, `sequelize.models.order`: it may have methods of its own. */
+/** Returns the project's class for a model that an ORM looks up by name, `sequelize.models.order`. It may have its own methods. */
 export function classOfModel(state: InterpreterState, type: string, name: string): ClassRef | null {
   const called = [name, name.replace(/^./, (first) => first.toUpperCase())].flatMap((each) =>
     state.program.classesNamed(each),

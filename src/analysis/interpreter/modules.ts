@@ -27,12 +27,12 @@ import { runSteps } from './steps.js';
 import { filledByType, symbolValue, typeValue } from './typing.js';
 import { foreignHandle } from './unknown-packages.js';
 
-/** What a name at the top of a module stands for. */
+/** Returns the value of a top-level name. */
 export function moduleValue(state: InterpreterState, file: string, name: string): Value {
   return valueOfSymbol(state, state.program.lookup(file, name));
 }
 
-/** Steps that the variable of a module may take at least: it is evaluated once, for all. */
+/** Minimum step budget for a module variable, whose value is computed once and shared by all entries. */
 const LEAST_STEPS = 2_000;
 
 /** The value of a symbol; a variable is evaluated once. It may share its name with a type: `type Order = …; const Order = model('Order', schema)`. */
@@ -42,7 +42,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
     return symbolValue(symbol);
   const key = variableKey(symbol.file, symbol.name);
   const known = state.variables.get(key);
-  // What was not known where a cycle ended may have been assigned since.
+  // A value memoized as unknown to break a cycle may have been assigned since.
   if (known !== undefined)
     return known.kind === 'unknown' ? (state.assigned.get(key) ?? known) : lookAt(state.lists, known);
   state.variables.set(key, UNKNOWN); // a cycle ends here
@@ -58,7 +58,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
       ? fillersOf(state.program.facts(symbol.file), symbol.name)
       : [];
   const filled: Value = { kind: 'object', fields: new Map(), id: key };
-  // What comes out of a package has its own members besides: `store.orders.countAll = …`.
+  // A value from a package keeps its own members next to the added ones: `store.orders.countAll = …`.
   const value: Value =
     fillers.length === 0
       ? found
@@ -67,7 +67,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
         : (found.foreign ?? '') === ''
           ? filled
           : { kind: 'union', of: [found, filled] };
-  // What functions put in there, some function takes out again.
+  // The list is a buffer: some function empties it.
   if (value.kind === 'array' && value.items.length === 0 && isEmptied(state.program.facts(symbol.file), symbol.name))
     keepList(state.lists, value, { isEmptied: true });
   state.variables.set(key, value);
@@ -76,12 +76,12 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
   return lookAt(state.lists, value);
 }
 
-/** The top of the module makes an equal object. Equal runs are done once, so a helper would fill only one of the two. */
+/** Gives an empty object its own id. Calls with equal arguments are memoized, so a helper would otherwise fill only one of two equal objects. */
 function asOwn(value: Value, id: string): Value {
   return value.kind === 'object' && value.fields.size === 0 ? { ...value, id } : value;
 }
 
-/** What a package exports: an object of one of its types, or what can be called or made; of a package without an adapter, `prisma`, `db.knex` and the like are what they are called. */
+/** Returns the value of a package's export. Without an adapter, handles such as `prisma` and `db.knex` are recognised by name. */
 function exportedValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'external' }>): Value {
   const type = state.catalog.exported(`${symbol.module}:${symbol.name}`);
   const name = symbol.name.slice(symbol.name.lastIndexOf('.') + 1);
@@ -118,12 +118,12 @@ function topLevelValue(state: InterpreterState, file: string, name: string): Val
   return isKnown(later) ? later : value;
 }
 
-/** `let runner = {} as Runner`: it only keeps the place of what is made later. */
+/** True for an empty placeholder that is replaced later: `let runner = {} as Runner`. */
 function isEmptyObject(e: Expression | null): boolean {
   return e?.kind === 'cast' ? isEmptyObject(e.of) : e?.kind === 'object' && e.properties.length === 0;
 }
 
-/** All that a module may export under a name: `if (isLive) { module.exports = require('./live'); } else { module.exports = { tell() {} }; }`. */
+/** Returns the union of conditional exports: `if (isLive) { module.exports = require('./live'); } else { module.exports = { notify() {} }; }`. */
 function exportedPerhaps(state: InterpreterState, file: string, name: string): Value {
   const frame = moduleFrame(state, file);
   const valuesOf = (each: string): readonly Value[] =>
@@ -139,7 +139,7 @@ function exportedPerhaps(state: InterpreterState, file: string, name: string): V
   return union(...valuesOf(name), ...wholes);
 }
 
-/** `models.Order` of what a module exports as a whole. */
+/** Resolves a dotted name, `models.Order`, as a member of a variable or of `module.exports`. */
 function memberOfVariable(state: InterpreterState, file: string, name: string): Value {
   const dot = name.lastIndexOf('.');
   if (dot < 0) return UNKNOWN;
@@ -151,7 +151,7 @@ function memberOfVariable(state: InterpreterState, file: string, name: string): 
   );
 }
 
-/** A frame for code at the top of a module, whose effects nobody looks at. */
+/** Returns a frame for evaluating top-level code. Its effects are discarded. */
 export function moduleFrame(state: InterpreterState, file: string): Frame {
   const ref = moduleRef(file);
   return {
@@ -172,7 +172,7 @@ export function moduleFrame(state: InterpreterState, file: string): Frame {
   };
 }
 
-/** A loop at the top of a module has a scope of its own, and functions that are made there know its items; from any other frame, that one. */
+/** Gives a top-level loop its own scope, so that its closures capture the loop variable. Returns other frames unchanged. */
 export function frameOfLoop(frame: Frame): Frame {
   if (frame.ref.name !== MODULE) return frame;
   const scope: Scope = {

@@ -3,10 +3,10 @@ import { alternatives } from '../domain/values.js';
 import { evaluate } from './evaluate.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** More names than this are those of a table of functions, of which nothing says which one is called. */
+/** Maximum number of possible method names for which a computed call is expanded. */
 const MOST_NAMES = 3;
 
-/** A table of routes has any of them: `for (const { method, path, handle } of routes) app[method](path, handle)`. */
+/** Route methods, which are exempt from that limit: `for (const { method, path, handle } of routes) app[method](path, handle)`. */
 export const ROUTE_METHODS: ReadonlySet<string> = new Set([
   'get',
   'post',

@@ -36,7 +36,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
         const made = madeToHold(
           state,
           frame.file,
-          madeWith(state, placed(state, value.ref, siteKey(frame.file, e), args), args),
+          madeWith(state, withAllocationSite(state, value.ref, siteKey(frame.file, e), args), args),
           e.typeArgs,
         );
         pushConstruction(state, frame, { ref: value.ref, self: made, args }, e);
@@ -50,7 +50,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
 }
 
 /** Adds the allocation site to a class that is constructed in several places with functions as arguments. */
-function placed(state: InterpreterState, ref: ClassRef, madeAt: string, args: readonly Value[]): ClassRef {
+function withAllocationSite(state: InterpreterState, ref: ClassRef, madeAt: string, args: readonly Value[]): ClassRef {
   const isFunction = ({ kind }: Value): boolean => kind === 'function';
   return args.some((arg) => isFunction(arg) || (arg.kind === 'object' && [...arg.fields.values()].some(isFunction))) &&
     isMadeOften(state.program, ref)

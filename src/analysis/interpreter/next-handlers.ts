@@ -4,13 +4,13 @@ import { closureKey } from './closures.js';
 import { ROUTE_METHODS } from './named-calls.js';
 import type { InterpreterState } from './state.js';
 
-/** What a handler calls the one that comes behind it. */
+/** Name of the parameter that calls the next handler. */
 const NEXT = 'next';
 
-/** One of several: nobody in particular. */
+/** Marks a `next` that has several possible targets. */
 const ANY_OF_THEM: Value = { kind: 'unknown' };
 
-/** Notes who comes behind whom where a request has several handlers, `app.post('/orders', save, tell)`: the first calls the second by `next()`. One that stands in several such lists has no one that it calls. */
+/** Binds `next` to the following handler in `app.post('/orders', save, notify)`. It is unknown if different routes give different successors. */
 export function noteNext(
   { handlers, handlerLists, program }: InterpreterState,
   method: string | null,

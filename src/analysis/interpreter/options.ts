@@ -6,7 +6,7 @@ import type { Call } from './calls.js';
 import type { Frame, InterpreterState } from './state.js';
 import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
-/** The options of a call that stay what they are in the whole run of the callee; undefined: there are none. */
+/** Returns the boolean options of a call, `{ notify: false }`, that the callee never changes. Undefined if there are none. */
 export function optionsOf(
   state: InterpreterState,
   frame: Frame,
@@ -42,12 +42,12 @@ export function testKey({ start, end }: Expression): string {
   return `${start}:${end}`;
 }
 
-/** The result of a test that the call has decided; null: it has not. */
+/** Returns the result of a condition if the call site determines it, or else null. */
 export function decidedTest(scope: Scope, test: Expression): boolean | null {
   return scope.options?.get(testKey(test)) ?? (scope.parent === null ? null : decidedTest(scope.parent, test));
 }
 
-/** What an expression is that names such an option; null: it names none. */
+/** Returns the value of the constant option that an expression refers to, `options.notify`, or else null. */
 export function optionAt(scope: Scope, e: Expression): boolean | null {
   const head = e.kind === 'member' ? e.object : e;
   if (head.kind !== 'name') return null;
@@ -56,11 +56,11 @@ export function optionAt(scope: Scope, e: Expression): boolean | null {
   return null;
 }
 
-/** What a function and its closures do with names. */
+/** How a function and its closures use variables. */
 interface Uses {
-  /** Those that are assigned to, as a whole or in a part, or declared twice. */
+  /** Variables that are reassigned, mutated or declared twice. */
   readonly changed: ReadonlySet<string>;
-  /** Those that are more than read from: whoever gets such an object may change it. */
+  /** Variables that escape, so that other code may mutate them. */
   readonly handedOn: ReadonlySet<string>;
   /** `const { notify } = options` */
   readonly patterns: readonly { readonly of: string; readonly binding: BindingFact }[];

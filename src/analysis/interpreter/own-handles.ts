@@ -15,10 +15,10 @@ import { changeReceiver, holdsHandle } from './transaction-handles.js';
 
 type Field = readonly [name: string, value: Value];
 
-/** Objects that a constructor makes are looked into, and not those that these make. */
+/** Limits the analysis of nested constructor calls to two levels. */
 const LEVELS = ['handles:outer', 'handles:inner'];
 
-/** An object whose constructor is given a handle, with the fields that get it and those that get a connection of their own: `new Orders(client, pool)`. */
+/** Records which fields get a transaction handle or a separate connection from the constructor's arguments: `new Orders(client, pool)`. */
 export function madeWithHandle(state: InterpreterState, made: InstanceValue, args: readonly Value[]): InstanceValue {
   const level = LEVELS.find((each) => !state.running.has(each));
   if (level === undefined) return { ...made, connections: new Map() };
@@ -33,7 +33,7 @@ export function madeWithHandle(state: InterpreterState, made: InstanceValue, arg
   };
 }
 
-/** Whether a method besides the one under way may give a field another value: `reset()`. */
+/** True if a method other than the current one may reassign the field, such as `reset()`. */
 function isSetElsewhere(state: InterpreterState, ref: ClassRef, name: string): boolean {
   const { caller, program } = state;
   return chainOf(state, ref).some(({ file, id }) =>
@@ -43,7 +43,7 @@ function isSetElsewhere(state: InterpreterState, ref: ClassRef, name: string): b
   );
 }
 
-/** The steps that run in any case, and the others. `if (tx)` is decided by what is given. */
+/** Flattens steps and marks those that always run. A test such as `if (tx)` is decided from the known values. */
 function stepsOf(
   steps: readonly Step[],
   valueOf: (e: Expression) => Value,
@@ -57,7 +57,7 @@ function stepsOf(
   });
 }
 
-function isPerhapsRun(state: InterpreterState, frame: Frame, at: Expression): boolean {
+function isConditional(state: InterpreterState, frame: Frame, at: Expression): boolean {
   const body = state.caller === null ? [] : state.program.functionFact(state.caller.file, state.caller.id).body;
   return stepsOf(body, (e) => evaluate(state, { ...frame, nodes: [] }, e)).some(
     ({ step, isSure }) =>
@@ -65,7 +65,7 @@ function isPerhapsRun(state: InterpreterState, frame: Frame, at: Expression): bo
   );
 }
 
-/** An object after assignments to its fields; the same one where they neither bring a handle nor take one away. */
+/** Returns the instance after field assignments, unchanged unless they add or remove a handle. */
 function withAssigned(state: InterpreterState, object: InstanceValue, fields: readonly Field[]): InstanceValue {
   const changes = fields.filter(
     ([name, value]) =>
@@ -76,7 +76,7 @@ function withAssigned(state: InterpreterState, object: InstanceValue, fields: re
     : { ...object, connections: new Map([...(object.connections ?? []), ...changes]) };
 }
 
-/** Notes assignments to the fields of `this` or of a variable: `copy.db = tx`. Gives the object as it is then. */
+/** Applies assignments such as `copy.db = tx` to `this` or a variable, and returns the updated instance. */
 export function assignHandles(
   state: InterpreterState,
   frame: Frame,
@@ -85,14 +85,14 @@ export function assignHandles(
 ): InstanceValue {
   const changed = withAssigned(state, object, fields);
   if (changed === object || fields.some(([name]) => isSetElsewhere(state, object.ref, name))) return object;
-  if (written !== null && fields.some(([, value]) => holdsHandle(state, value)) && isPerhapsRun(state, frame, written))
+  if (written !== null && fields.some(([, value]) => holdsHandle(state, value)) && isConditional(state, frame, written))
     return object;
   if (written?.kind === 'this') frame.self = changed;
   else changeReceiver(frame, { receiver: written?.kind === 'cast' ? written.of : written }, () => changed);
   return changed;
 }
 
-/** What one object has in a field. What its class says stays true of the rest of a bundle: `{ tx, bus }`. */
+/** Merges an instance's field value with the class-wide one, which supplies the other members of a bundle such as `{ tx, bus }`. */
 export function ownConnection(state: InterpreterState, own: Value, ofClass: Value): Value {
   if (own.kind === 'external' && ofClass.kind === 'external')
     return own.type === ofClass.type && own.transaction.kind === 'none'
@@ -108,7 +108,7 @@ export function ownConnection(state: InterpreterState, own: Value, ofClass: Valu
   };
 }
 
-/** What the constructors of a class and of its bases put into fields when they are given these arguments. */
+/** Returns the fields that the constructors of a class and its bases assign for these arguments. */
 function fieldsGiven(state: InterpreterState, ref: ClassRef, args: readonly Value[]): readonly Field[] {
   const key = `handles:${classKey(ref)}`;
   if (state.running.has(key)) return [];

@@ -4,7 +4,7 @@ import { valueOfSymbol } from './modules.js';
 import { homeOf, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** What a decorator of the project gives a parameter: the result of the function that it was made of, `createParamDecorator((data, context) => …)`. */
+/** Returns the value that a custom parameter decorator injects: the callback's result in `createParamDecorator((data, context) => …)`. */
 export function decoratedParameter(state: InterpreterState, file: string, { decorators, type }: ParameterFact): Value {
   for (const decorator of decorators) {
     const symbol = state.program.lookup(file, decorator.name);
@@ -18,7 +18,7 @@ export function decoratedParameter(state: InterpreterState, file: string, { deco
       args: [UNKNOWN, externalOf(gives)],
       home: homeOf(state, made.file, state.program.functionFact(made.file, made.id)),
     });
-    // A handler that declares one relies on it.
+    // A parameter with a declared type is assumed to be defined.
     return type?.kind === 'reference'
       ? union(...alternatives(given).filter(({ kind }) => kind !== 'undefined'))
       : given;

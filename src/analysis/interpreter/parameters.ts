@@ -54,19 +54,19 @@ export function bindParameter(
   bind(state, frame, parameter.binding, value);
 }
 
-/** Arguments beyond these are alike. */
+/** More rest arguments than this are merged into one value. */
 const MOST_APART = 8;
 
 function restOf(args: readonly Value[]): Value[] | null {
   return args.length === 0 ? null : args.length > MOST_APART ? [union(...args)] : [...args];
 }
 
-/** What the type says, or else what is known otherwise. */
+/** Returns the value of the declared type if it is known, or else the given value. */
 function told(declared: Value, value: Value): Value {
   return declared.kind === 'unknown' && value.kind !== 'unknown' ? value : orElse(declared, value);
 }
 
-/** What is given, or else the default value; where it is not known what is given, what making that does may be done. */
+/** Applies a default value. If the argument is unknown, the default's effects are added as an optional branch. */
 function orDefault(state: InterpreterState, frame: Frame, given: Value, defaultValue: Expression | null): Value {
   if (defaultValue === null || (given.kind !== 'undefined' && given.kind !== 'unknown')) return given;
   if (given.kind === 'undefined') return asWritten(state, frame, defaultValue, evaluate(state, frame, defaultValue));
@@ -76,12 +76,13 @@ function orDefault(state: InterpreterState, frame: Frame, given: Value, defaultV
   });
   if (body.length > 0) pushChoice(frame, [body, []]);
   const isTool =
-    TOOLS.has(made.kind) || (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => TOOLS.has(kind)));
+    DEPENDENCY_KINDS.has(made.kind) ||
+    (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => DEPENDENCY_KINDS.has(kind)));
   return isTool ? made : besides(made, given);
 }
 
-/** Kinds of what is there to be called, `deps = { save, notify }`: who gives another one means it to do the same. */
-const TOOLS: ReadonlySet<Value['kind']> = new Set([
+/** Kinds of injectable dependencies, `deps = { save, notify }`. A caller's replacement is assumed to behave like the default. */
+const DEPENDENCY_KINDS: ReadonlySet<Value['kind']> = new Set([
   'external',
   'instance',
   'written',
@@ -91,19 +92,19 @@ const TOOLS: ReadonlySet<Value['kind']> = new Set([
   'class',
 ]);
 
-/** An object of which not every field is known, with what its declared type says of the others: `rename({ manager, id })`. */
+/** Fills an object's unknown fields from its declared type: `rename({ manager, id })`. */
 function withFieldsOf(value: Extract<Value, { kind: 'object' }>, declared: Value): Value {
   if (declared.kind !== 'object') return value;
   const told = [...declared.fields].filter(([name]) => saysNothing(value.fields.get(name) ?? UNDEFINED));
   return told.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...told]) };
 }
 
-/** Whether the declared type of what a framework hands over says what is in it. */
+/** True for a framework object, such as a context, whose members come from the parameter's declared type. */
 function isToldByType(state: InterpreterState, { module, type }: ExternalValue): boolean {
   return state.contextTypes.has(`${module}:${type}`) || state.catalog.type(`${module}:${type}`)?.typed !== undefined;
 }
 
-/** What a framework hands over, with what its declared type says of its members. */
+/** Adds the members of the declared type to a framework object. */
 function withDeclared(value: ExternalValue, declared: Value): Value {
   if (declared.kind === 'instance') return declared;
   if (declared.kind === 'external' && declared.extra !== null) return { ...value, extra: declared.extra };
@@ -131,14 +132,14 @@ export function bind(state: InterpreterState, frame: Frame, binding: BindingFact
   }
 }
 
-/** An item of a list; a list with one item stands for any number of them. What a write gives tells in each part whether it changed anything: `const [result] = …`. */
+/** Returns a list's item; a single item stands for all. Each part of a write's result, `const [result] = …`, stays marked as that result. */
 export function itemAt(value: Value, index: number): Value {
   if (value.kind === 'written') return { ...value, of: itemAt(value.of, index) };
   if (value.kind !== 'array') return UNKNOWN;
   return (value.items.length > 1 ? value.items[index] : value.items[0]) ?? UNKNOWN;
 }
 
-/** What is left of an object is taken for all of it. */
+/** Approximates `...rest` in an object pattern by the whole object. */
 function restOfObject(value: Value): Value {
   return value.kind === 'object' || value.kind === 'instance' ? value : UNKNOWN;
 }

@@ -3,12 +3,12 @@ import type { Value } from '../domain/values.js';
 import { outermost, type Unit } from './dependencies.js';
 import type { InterpreterState, Summary } from './state.js';
 
-/** Is told of everything by which one function can affect another. */
+/** Receives every event by which one function can affect another. */
 export interface Observer {
   run(file: string, fact: FunctionFact, summary: Summary): void;
   /** A call or a `new`. `target` is the receiver, or else the callee. */
   call(file: string, e: Extract<Expression, { kind: 'call' | 'new' }>, target: Value, args: readonly Value[]): void;
-  /** To anything but a local variable. */
+  /** An assignment to anything but a local variable. */
   assignment(file: string, e: Expression, value: Value): void;
 }
 

@@ -20,7 +20,7 @@ const assignedIn = oncePerObject(({ body }: FunctionFact): readonly string[] =>
   ),
 );
 
-/** A property's default is only one of its texts if the property is public, is set by a method, or is loaded by Doctrine. */
+/** Marks a property's default string as variable if the property is accessed from outside, set by a method, or loaded by Doctrine. */
 export function withOtherTexts(
   state: InterpreterState,
   e: Member,

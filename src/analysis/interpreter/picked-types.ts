@@ -4,7 +4,7 @@ import { instancesOf } from './instances.js';
 import type { InterpreterState } from './state.js';
 import { aliasOf, DEEPEST, objectType, symbolOf } from './typing.js';
 
-/** `Pick<Parts, 'pool' | 'bus'>`: what makes the other parts may need this one. Null: the type says more than what its members are. */
+/** Evaluates only the picked members of `Pick<Parts, 'pool' | 'bus'>`, since the others' factories may depend on them. Null unless the type is a plain member list. */
 export function pickedValue(
   state: InterpreterState,
   file: string,
@@ -27,7 +27,7 @@ export function pickedValue(
       );
 }
 
-/** A type that is nothing but its members, also behind aliases. Null: a class implements it, or it is made of others. */
+/** Returns the members of a plain object type, following aliases. Null if a class implements it or it is composed of other types. */
 function listedType(
   state: InterpreterState,
   file: string,

@@ -41,40 +41,34 @@ export function newPromise(
 export function resolvedBy(execute: (resolver: Value) => void): Value {
   const resolver: Resolver = { kind: 'resolver', given: [], id: (resolversMade += 1) };
   execute(resolver);
-  return resolver.given.some(isThing) ? union(...resolver.given) : UNKNOWN;
+  return resolver.given.some(isTracked) ? union(...resolver.given) : UNKNOWN;
 }
 
-/** Whether more can be done with a value than to look at it: what else a promise may give is not known. */
-function isThing({ kind }: Value): boolean {
+/** True for a value that may have methods to call. Plain data is ignored, since the promise may resolve to other values too. */
+function isTracked({ kind }: Value): boolean {
   return kind !== 'unknown' && kind !== 'undefined' && kind !== 'string' && kind !== 'template' && kind !== 'boolean';
 }
 
-/** `resolve(channel)`. */
+/** Records the argument of a call such as `resolve(channel)`. */
 export function resolve({ given }: Resolver, { args: [value] }: Call): void {
   for (const each of value === undefined ? [] : alternatives(value)) addItem(given, each);
 }
 
-/**
- * What listeners resolve a promise with, `client.on('ready', () => resolve(client))`, or put into a variable of the module, `() => { connection = client; }`: they are run to see that. What else
- * they do is done later.
- */
+/** Interprets listeners that resolve a promise, `client.on('ready', () => resolve(client))`, or set a module variable, `() => { connection = client; }`, to learn those values. Their effects happen later, and are not added here. */
 export function resolveLater(state: InterpreterState, frame: Frame, { args }: Call): void {
   for (const value of args.flatMap(alternatives)) {
     if (value.kind !== 'function') continue;
     const { parameters } = state.program.functionFact(value.file, value.id);
-    if (!seesResolver(value.scope) && !keepsThing(state, value)) continue;
+    if (!seesResolver(value.scope) && !storesOutsideValue(state, value)) continue;
     summarizeFunction(state, { value, args: parameters.map(() => UNKNOWN), home: frame.home, isInline: true });
   }
 }
 
-/** How deep closures of a listener are looked into. */
+/** Maximum depth of nested closures to search in a listener. */
 const DEEPEST = 4;
 
-/**
- * Whether a listener, or a closure in it, puts something into a variable of the module or a field that is no part of what the listener is given: `channel = connection.createChannel()`,
- * and in `connection.exchange('orders', (exchange) => { orders = exchange; })` also what its closures are given.
- */
-function keepsThing({ program }: InterpreterState, { file, id, scope, self }: FunctionValue): boolean {
+/** True if a listener or a nested closure assigns a module variable or field a value that does not come from the listener's parameters: `channel = connection.createChannel()`, or `connection.exchange('orders', (exchange) => { orders = exchange; })`. */
+function storesOutsideValue({ program }: InterpreterState, { file, id, scope, self }: FunctionValue): boolean {
   const isOfScope = (name: string): boolean => {
     for (let at = scope; at !== null; at = at.parent) if (at.names.has(name)) return true;
     return false;
@@ -105,7 +99,7 @@ function namesOf(parameters: FunctionFact['parameters']): readonly string[] {
   return parameters.flatMap(({ binding }) => (binding.kind === 'name' ? [binding.name] : []));
 }
 
-/** What a name, or a call, comes from: `connection` of `await connection.createChannel()`. Null: it is data. */
+/** Returns the root of a name or call chain: `connection` for `await connection.createChannel()`. Null for other expressions. */
 function sourceOf(e: Expression): string | null {
   let at = e.kind === 'await' ? e.of : e;
   if (at.kind !== 'name' && at.kind !== 'call') return null;
@@ -119,7 +113,7 @@ function seesResolver(scope: Scope | null): boolean {
   );
 }
 
-/** What an executor starts without waiting for it resolves the promise, mostly: whoever waits for that waits for all of it. */
+/** Marks the work that an executor starts as awaited, since the promise usually resolves when that work is done. */
 export function untilResolved(nodes: readonly Node[]): readonly Node[] {
   return nodes.flatMap((node): readonly Node[] => {
     if (node.kind === 'unawaited') return node.until === null ? untilResolved(node.body) : [node];

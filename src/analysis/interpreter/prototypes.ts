@@ -7,7 +7,7 @@ import type { InterpreterState } from './state.js';
 
 const known = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>();
 
-/** Classes that a function belongs to though it is no method: one declared elsewhere, `Order.prototype.place = place`, or written in a field, `place = wrap(async (request) => …)`. */
+/** Returns the classes that use a plain function as a method: `Order.prototype.place = place`, or the field `place = wrap(async (request) => …)`. */
 export function classesWith({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
   return getOrMake(known, program, indexOf).get(functionKey(file, id)) ?? [];
 }
@@ -33,7 +33,7 @@ function indexOf(program: Program): Map<string, ClassRef[]> {
   return index;
 }
 
-/** A function as a method of what it is called on: `this` in it is that, where nothing has bound it. */
+/** Binds a function's `this` to the receiver, unless it is already bound. */
 export function asMethod({ program }: InterpreterState, value: Value, self: Value): Value {
   if (value.kind !== 'function') return value;
   const { isArrow, classId, isOfObject } = program.functionFact(value.file, value.id);
@@ -46,7 +46,7 @@ function withSelf(value: FunctionValue, self: Value): FunctionValue {
   return { ...value, self };
 }
 
-/** A function that has been given its first arguments. */
+/** Returns a function with its leading arguments bound. */
 export function bound(fn: Extract<Value, { kind: 'function' | 'method' }>, preset: readonly Value[]): Value {
   if (preset.length === 0) return fn;
   return { ...fn, preset: [...(fn.preset ?? []), ...preset] };

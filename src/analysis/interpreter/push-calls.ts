@@ -25,13 +25,13 @@ export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: 
   else frame.nodes.push(node);
 }
 
-/** Whether the body of a call has no effects, and may return. Most are so. */
+/** True if a callee has no effects and may return, as most do. */
 export function isIdle(body: readonly Node[]): boolean {
   const last = body.at(-1);
   return kindsOfCall(body) === NO_KINDS && !(last?.kind === 'exit' && last.by === 'throw');
 }
 
-/** A call without effects is at most something that may throw: by its own words, or because its promise is waited for. */
+/** Adds a call without effects as a possible throw, if its body may throw or it is awaited inside a `try`. */
 export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
   if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
 }
@@ -55,7 +55,7 @@ export const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect 
   return null;
 });
 
-/** Adds such a call as the change itself. Setters are most of all calls, and a walk need not enter them. */
+/** Adds a call that only changes an entity as that change. Most calls are setters, and path walks need not enter them. */
 export function pushChange(
   frame: Frame,
   fact: CallFact,
@@ -69,7 +69,7 @@ export function pushChange(
 const MAY_THROW: readonly Node[] = [RISK];
 const RETURNS: readonly Node[] = [{ kind: 'exit', by: 'return' }];
 
-/** Of a body without effects, only whether it may throw is worth keeping. */
+/** Reduces a body without effects to whether it may throw. */
 export function asCallersSeeIt(body: readonly Node[]): readonly Node[] {
   if (body.length === 0 || !isIdle(body)) return body;
   return mayThrow(body) ? MAY_THROW : RETURNS;
@@ -82,7 +82,7 @@ export function onlyReturns(nodes: readonly Node[]): boolean {
   );
 }
 
-/** What settles a message that came in: when that fails, the message comes again, and whoever handles it tells again. */
+/** Methods that settle a consumed message. If one fails, the message is redelivered and its handler publishes again. */
 const SETTLING = new Set([
   'ack',
   'nack',
@@ -93,7 +93,7 @@ const SETTLING = new Set([
   'commitOffsets',
 ]);
 
-/** Adds that a call may fail, where a `try` looks after that; or that it does so always. */
+/** Adds a throw for a function that always throws, or a possible throw for an awaited call inside a `try`. */
 export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }: Pick<Call, 'fact' | 'method'>): void {
   const name = method ?? (fact.callee.kind === 'name' ? fact.callee.name : '');
   if (applies(THROWING_FUNCTION, name, state.disabledHeuristics) && (fact.discarded || name.startsWith('re'))) {
@@ -110,13 +110,13 @@ export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }
     frame.nodes.push(RISK);
 }
 
-/** Adds what a call does, and whether the code waits for it. */
+/** Adds a call's effects, wrapped in an `unawaited` node unless the call is awaited at once. */
 export function pushAwaited(frame: Frame, fact: CallFact, node: Node): void {
   const until = fact.kept === null ? null : spanKey(spanOf(frame.file, fact.kept));
   frame.nodes.push(fact.awaited && until === null ? node : { kind: 'unawaited', body: [node], until });
 }
 
-/** What `pushAwaited` was given. */
+/** Unwraps a node that `pushAwaited` added. */
 export function awaitedNode(node: Node): Node | undefined {
   return node.kind === 'unawaited' ? node.body[0] : node;
 }

@@ -6,7 +6,7 @@ import type { Call } from './calls.js';
 import { definitionOf } from './definitions.js';
 import type { Frame } from './state.js';
 
-/** The classes that a field may hold an instance of, `this.queue`, that a function makes one of by the settings, `makeSink()`, or that a map holds under a key that is not known, `handlers.get(type)`; undefined: there is only one. What a list gives is another one each time. */
+/** Returns the possible classes of a receiver that is a field (`this.queue`), a factory's result (`makeSink()`) or a lookup (`handlers.get(type)`). Undefined for a single class, and for a list's item, which differs on each iteration. */
 export function classesAmong(frame: Frame, receiver: Expression | null, values: readonly Value[]): Call['among'] {
   if (values.length < 2) return undefined;
   const picked = isPicked(frame, receiver);
@@ -24,7 +24,7 @@ export function classesAmong(frame: Frame, receiver: Expression | null, values: 
 
 const PICKED = '[]';
 
-/** `makeSink()` of a call of what that gives, and of a variable that holds it. Whoever gives it something may ask for another kind. */
+/** Returns `makeSink()` if the receiver is that factory's result, directly or through a variable. Calls with arguments are excluded: they may select another class. */
 function makerOf({ scope }: Frame, e: Expression | null): string | null {
   const written = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
   const made = written?.kind === 'await' ? written.of : written;

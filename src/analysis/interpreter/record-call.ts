@@ -8,14 +8,14 @@ import type { Frame, InterpreterState } from './state.js';
 
 type Callee = ResolvedCall['callee'];
 
-/** What one alternative of a call turned out to be, and to yield. */
+/** The resolved callee and the result of one alternative of a call. */
 export interface Outcome {
   readonly value: Value;
   readonly callee: Callee;
   readonly receiver: Receiver | null;
 }
 
-/** Keeps what is known of a call for the codemods; what other runs of it did is added up. */
+/** Records a call's callee and effects for the codemods, merged over all calling contexts. */
 export function recordCall(
   state: InterpreterState,
   frame: Frame,
@@ -36,7 +36,7 @@ export function recordCall(
   });
 }
 
-/** A module of the project that can't be read is no package: nobody knows what is called there. */
+/** Treats a call into an unreadable project module as unknown, not as a call into a package. */
 function asKnown(outcome: Outcome): Outcome {
   const { callee } = outcome;
   return callee.kind === 'external' && isUnread(callee.module)
@@ -44,7 +44,7 @@ function asKnown(outcome: Outcome): Outcome {
     : outcome;
 }
 
-/** Calls with equal effects have the same object. */
+/** Interned effect records, indexed by their bits. */
 const sharedEffects: ResolvedCall['effects'][] = [];
 
 function addEffects(
@@ -61,7 +61,7 @@ function addEffects(
   return (sharedEffects[bits] ??= { write, read, publish, store, transaction });
 }
 
-/** The callee, joined with that of other runs: functions of the project are collected, and win over what is not known. */
+/** Joins the callee with that of earlier contexts. Project functions accumulate, and take precedence over other callees. */
 function calleeOf(outcomes: readonly Outcome[], before: Callee | undefined): Callee {
   const functions: FunctionRef[] = [];
   for (const { callee } of outcomes) if (callee.kind === 'project') functions.push(...callee.functions);

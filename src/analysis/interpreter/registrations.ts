@@ -7,7 +7,7 @@ import type { Program } from '../symbols/program.js';
 import { ROUTE_METHODS } from './named-calls.js';
 import type { InterpreterState } from './state.js';
 
-/** Packages whose objects are given functions to run later, one for each request: routes, hooks, procedures. */
+/** Web frameworks. Their callbacks (routes, hooks, procedures) run later, once per request. */
 const FRAMEWORKS = new Set([
   'express',
   'express-promise-router',
@@ -26,7 +26,7 @@ const FRAMEWORKS = new Set([
   '@tinyhttp/app',
   'find-my-way',
 ]);
-const OTHERS: ReadonlySet<string> = new Set([
+const OTHER_REGISTRATION_METHODS: ReadonlySet<string> = new Set([
   'addHook',
   'register',
   'openapi',
@@ -48,7 +48,7 @@ const OTHERS: ReadonlySet<string> = new Set([
 const COMMAND_LINES = new Set(['yargs', 'commander', 'cac', 'sade', '@caporal/core', 'vorpal']);
 const COMMANDS: ReadonlySet<string> = new Set(['command', 'action']);
 
-/** Packages that offer tools to language models: each is run when one asks for it. */
+/** Packages that offer tools to language models. Each tool runs separately, on request. */
 const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', 'fastmcp']);
 const TOOLS: ReadonlySet<string> = new Set([
   'tool',
@@ -62,15 +62,18 @@ const TOOLS: ReadonlySet<string> = new Set([
   'addPrompt',
 ]);
 
-/** Whether a call only says who handles which requests, or which messages of a package without an adapter: the handlers run later, each by itself, and not one after the other. `object`: what is called, or has the method. */
+/** True if a call only registers handlers, for requests or for messages of a package without an adapter. They run later and independently. `object` is the receiver, or else the callee. */
 export function registersHandlers(state: InterpreterState, file: string, fact: CallFact, object: Value): boolean {
   const { callee, args } = fact;
   if (args[0]?.kind === 'string' && (ENDS.has(args[0].value) || closesResponse(callee, args[0].value))) return false;
-  if (!alternatives(object).every((value) => isOpen(state, value))) return false;
+  if (!alternatives(object).every((value) => isUnmodelled(state, value))) return false;
   if (isNamedHandler(state.program, file, fact)) return true;
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
   if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
-  if ((ROUTE_METHODS.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework))
+  if (
+    (ROUTE_METHODS.has(callee.name) || OTHER_REGISTRATION_METHODS.has(callee.name)) &&
+    alternatives(object).some(isOfFramework)
+  )
     return true;
   if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? '')))
     return true;
@@ -79,7 +82,7 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   if (
     CONSUMER_METHOD.test(callee.name) &&
     args.length > 0 &&
-    !isMadeOf(callee.object) &&
+    !isLocalObservable(callee.object) &&
     alternatives(object).every((value) => (packageOf(value) ?? '') !== '')
   )
     return true;
@@ -100,23 +103,23 @@ function isOfFramework(value: Value): boolean {
   return FRAMEWORKS.has(module) || module.endsWith('router');
 }
 
-/** `const sweep = createJob(() => carts.expire(), 60_000)`. Where nobody keeps the result, the function is called back with that. */
+/** True for `const sweep = createJob(() => carts.expire(), 60_000)`. If the result is discarded, the function is an ordinary callback. */
 function makesJob({ callee, discarded }: CallFact): boolean {
   return !discarded && (callee.kind === 'name' || callee.kind === 'member') && JOB_FACTORY.test(callee.name);
 }
 
-/** How a handler is written: `place`, `orders.place`, `async () => …`. */
+/** Expression kinds that may be a handler: `place`, `orders.place`, `async () => …`. */
 const HANDLERS: ReadonlySet<string> = new Set(['function', 'name', 'member']);
 
-/** Events that come once, behind what the code does here: `response.on('finish', …)`, `stream.once('end', …)`. */
+/** Events that fire once, after the current code: `response.on('finish', …)`, `stream.once('end', …)`. */
 export const ENDS: ReadonlySet<string> = new Set(['finish', 'end']);
 
-/** `res.on('close', …)` follows the handler too. Of a connection or a server, that event has no such order. */
+/** True for `res.on('close', …)`, which also fires after the handler. A connection's or server's `close` has no such order. */
 export function closesResponse(callee: Expression, event: string): boolean {
   return event === 'close' && /(?:^|\.)(?:res|response)\.(?:on|once)$/.test(dotted(callee) ?? '');
 }
 
-/** `bot.command('join', async (ctx) => …);`: nobody waits for what a function does that is told under a name. */
+/** True for an unawaited call that registers a function under a name: `bot.command('join', async (ctx) => …);`. */
 function isNamedHandler(program: Program, file: string, { args, discarded, awaited }: CallFact): boolean {
   const last = args.at(-1);
   if (
@@ -139,7 +142,7 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
   return first?.kind !== 'name' || !ERROR_PARAMETER.test(first.name);
 }
 
-/** Whether a function says who handles which requests: `module.exports = (app) => { app.post('/orders', orders.place); }`. */
+/** True if a function registers routes: `module.exports = (app) => { app.post('/orders', orders.place); }`. */
 export function registersRoutes({ body }: FunctionFact): boolean {
   return expressionsBelow(body).some(
     (e) =>
@@ -151,19 +154,19 @@ export function registersRoutes({ body }: FunctionFact): boolean {
   );
 }
 
-/** Functions of rxjs that make a stream of what is done here and now: who subscribes to it goes on behind that. */
+/** RxJS functions that wrap work started here, so a subscriber runs after that work. */
 const STARTS = new Set(['from', 'of', 'defer', 'forkJoin', 'zip']);
 
-/** `from(orders.save(order)).pipe(…)`. */
-function isMadeOf(e: Expression): boolean {
+/** True for an observable that is created in place: `from(orders.save(order)).pipe(…)`. */
+function isLocalObservable(e: Expression): boolean {
   if (e.kind !== 'call') return false;
   return e.callee.kind === 'name'
     ? STARTS.has(e.callee.name)
-    : e.callee.kind === 'member' && e.callee.name === 'pipe' && isMadeOf(e.callee.object);
+    : e.callee.kind === 'member' && e.callee.name === 'pipe' && isLocalObservable(e.callee.object);
 }
 
-/** Whether nothing of the project, and no adapter, says what a value does. */
-function isOpen({ catalog }: InterpreterState, value: Value): boolean {
+/** True if a value is unknown, or comes from a web framework or a package without an adapter. */
+function isUnmodelled({ catalog }: InterpreterState, value: Value): boolean {
   const module = packageOf(value);
   return value.kind === 'unknown' || (module !== undefined && (FRAMEWORKS.has(module) || catalog.isForeign(module)));
 }
