@@ -11,8 +11,8 @@ import type { Frame, InterpreterState } from './state.js';
 export type Outcome = ReadonlyMap<string, boolean>;
 
 const WHOLE = '';
-/** How deep functions that make results may call each other. */
-const DEEPEST = 3;
+/** Maximum call depth when following functions that build a result. */
+const MAX_CALL_DEPTH = 3;
 
 /** Returns the outcome of a returned expression, or null if unknown: `{ isError: true }`, `failure(error)`, `new Result(false, error)`, a package's `err(error)`. */
 export function outcomeOf(state: InterpreterState, file: string, e: Expression, depth = 0): Outcome | null {
@@ -34,32 +34,32 @@ export function outcomeOf(state: InterpreterState, file: string, e: Expression, 
     case 'new': {
       const name = dotted(e.callee);
       const symbol = name === null ? null : state.program.lookup(file, name);
-      return symbol?.kind === 'class' ? ofClass(state, symbol, e.args) : null;
+      return symbol?.kind === 'class' ? outcomeOfInstance(state, symbol, e.args) : null;
     }
     case 'call':
-      return depth >= DEEPEST ? null : ofCall(state, file, e.callee, depth);
+      return depth >= MAX_CALL_DEPTH ? null : outcomeOfCall(state, file, e.callee, depth);
     default:
       return null;
   }
 }
 
-function ofCall(state: InterpreterState, file: string, callee: Expression, depth: number): Outcome | null {
+function outcomeOfCall(state: InterpreterState, file: string, callee: Expression, depth: number): Outcome | null {
   const name = dotted(callee);
   const symbol = name === null ? null : state.program.lookup(file, name);
-  if (symbol?.kind === 'external') return ofPackage(name?.split('.').at(-1) ?? '');
+  if (symbol?.kind === 'external') return outcomeOfFactory(name?.split('.').at(-1) ?? '');
   if (symbol?.kind === 'function')
-    return ofFunction(state, symbol.file, state.program.functionFact(symbol.file, symbol.id), depth);
+    return outcomeOfFunction(state, symbol.file, state.program.functionFact(symbol.file, symbol.id), depth);
   const owner = callee.kind === 'member' ? dotted(callee.object) : null;
   const cls = owner === null ? null : state.program.lookup(file, owner);
   if (cls?.kind !== 'class' || callee.kind !== 'member')
-    return cls?.kind === 'external' && callee.kind === 'member' ? ofPackage(callee.name) : null;
+    return cls?.kind === 'external' && callee.kind === 'member' ? outcomeOfFactory(callee.name) : null;
   const method = methodOf(state, cls, callee.name, true);
   return method === null
     ? null
-    : ofFunction(state, method.file, state.program.functionFact(method.file, method.id), depth);
+    : outcomeOfFunction(state, method.file, state.program.functionFact(method.file, method.id), depth);
 }
 
-function ofPackage(name: string): Outcome | null {
+function outcomeOfFactory(name: string): Outcome | null {
   const isFailure = FAILURE_FACTORY.test(name);
   if (!isFailure && !SUCCESS_FACTORY.test(name)) return null;
   return new Map([
@@ -69,7 +69,12 @@ function ofPackage(name: string): Outcome | null {
 }
 
 /** Returns the part of the outcome on which all of a function's `return` values agree. */
-function ofFunction(state: InterpreterState, file: string, { body }: FunctionFact, depth: number): Outcome | null {
+function outcomeOfFunction(
+  state: InterpreterState,
+  file: string,
+  { body }: FunctionFact,
+  depth: number,
+): Outcome | null {
   const all = allSteps(body).flatMap((step) =>
     step.kind === 'return' && step.value !== null ? [outcomeOf(state, file, step.value, depth + 1)] : [],
   );
@@ -79,7 +84,7 @@ function ofFunction(state: InterpreterState, file: string, { body }: FunctionFac
 }
 
 /** Returns the outcome of `new C(…)`: boolean fields, stored constructor arguments, and methods with a constant result. */
-function ofClass(state: InterpreterState, ref: ClassRef, args: readonly Expression[]): Outcome {
+function outcomeOfInstance(state: InterpreterState, ref: ClassRef, args: readonly Expression[]): Outcome {
   const cls = state.program.classFact(ref);
   const outcome = new Map([
     [WHOLE, true],
@@ -98,13 +103,13 @@ function ofClass(state: InterpreterState, ref: ClassRef, args: readonly Expressi
   for (const step of maker?.body ?? []) {
     if (step.kind !== 'expression' || step.expression.kind !== 'assign') continue;
     const { target, value } = step.expression;
-    const is = saidOf(value, (e) => (e.kind === 'name' ? given.get(e.name) : undefined));
+    const is = constantBoolean(value, (e) => (e.kind === 'name' ? given.get(e.name) : undefined));
     if (target.kind === 'member' && target.object.kind === 'this' && is !== undefined) outcome.set(target.name, is);
   }
   for (const { name, id } of cls.methods) {
     const [only, ...others] = state.program.functionFact(ref.file, id).body;
     if (only?.kind !== 'return' || only.value === null || others.length > 0) continue;
-    const is = saidOf(only.value, (e) =>
+    const is = constantBoolean(only.value, (e) =>
       e.kind === 'member' && e.object.kind === 'this' ? outcome.get(e.name) : undefined,
     );
     if (is !== undefined) outcome.set(name, is);
@@ -112,10 +117,10 @@ function ofClass(state: InterpreterState, ref: ClassRef, args: readonly Expressi
   return outcome;
 }
 
-function saidOf(e: Expression, known: (e: Expression) => boolean | undefined): boolean | undefined {
+function constantBoolean(e: Expression, known: (e: Expression) => boolean | undefined): boolean | undefined {
   if (e.kind === 'boolean') return e.value;
   if (e.kind !== 'other' || e.operator !== '!') return known(e);
-  const is = saidOf(e.parts[0] as Expression, known);
+  const is = constantBoolean(e.parts[0] as Expression, known);
   return is === undefined ? undefined : !is;
 }
 

@@ -103,7 +103,7 @@ function isThrow(node: Node | undefined): boolean {
   return node?.kind === 'exit' && node.by === 'throw';
 }
 
-/** The steps of a case and, when it does not end, of those behind it. */
+/** Returns the steps of a `case` and of those that it falls through to. */
 function fallThrough(cases: readonly (readonly Step[])[], from: number): readonly Step[] {
   const steps: Step[] = [];
   for (const body of cases.slice(from)) {
@@ -125,7 +125,7 @@ function isEnd(step: Step | undefined): boolean {
 
 function declare(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'declare' }>): void {
   const given = step.value === null ? UNDEFINED : plain(evaluate(state, frame, step.value));
-  // Of something that a package exports, a declared type tells more: `const context: OrderContext = RequestContext.current`.
+  // For a package's export, the declared type is more precise: `const context: OrderContext = RequestContext.current`.
   const isTypeBetter =
     step.type !== null &&
     ((given.kind === 'undefined' && given !== NOTHING && step.value !== null) || given.kind === 'symbol');
@@ -141,7 +141,7 @@ function declare(state: InterpreterState, frame: Frame, step: Extract<Step, { ki
 
 function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'if' }>): void {
   const truth = testTruth(state, frame, step.test);
-  if (truth !== null && !(isOfThis(step.test) && refuses((truth ? step.then : step.otherwise).at(-1)))) {
+  if (truth !== null && !(testsOwnField(step.test) && exitsWithoutValue((truth ? step.then : step.otherwise).at(-1)))) {
     runSteps(state, frame, truth ? step.then : step.otherwise);
     return;
   }
@@ -171,17 +171,17 @@ function answered(
 }
 
 /** True for `this.transaction` or a unary test of it. Another method may or may not have assigned the field yet. */
-function isOfThis(test: Expression): boolean {
-  if (test.kind === 'other' && test.parts.length === 1) return isOfThis(test.parts[0] as Expression);
+function testsOwnField(test: Expression): boolean {
+  if (test.kind === 'other' && test.parts.length === 1) return testsOwnField(test.parts[0] as Expression);
   return test.kind === 'member' && test.object.kind === 'this';
 }
 
 /** Whether a statement throws or returns no value: `if (this.transaction) throw new Error('It is open.')`. */
-function refuses(step: Step | undefined): boolean {
+function exitsWithoutValue(step: Step | undefined): boolean {
   return (
     step?.kind === 'throw' ||
     (step?.kind === 'return' && step.value === null) ||
-    (step?.kind === 'block' && refuses(step.body.at(-1)))
+    (step?.kind === 'block' && exitsWithoutValue(step.body.at(-1)))
   );
 }
 

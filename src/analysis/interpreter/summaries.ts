@@ -48,7 +48,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   // A closure's summary is valid until a captured variable changes. The next entry creates new closures.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
   const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
-  const known = recall(state, memory, shared);
+  const known = findMemoized(state, memory, shared);
   const { dependencies } = state;
   if (known?.run !== undefined) dependencies.reuse(known.run, fact);
   if (known !== undefined) return known;
@@ -66,7 +66,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
     state.cut.set(functionKey(run.home.file, run.home.span.start), run.home);
   }
   if (isAgain && value.scope !== null) state.recursions += 1;
-  if (isAgain || isOver) return { ...NOTHING, value: promisedBy(state, value.file, fact) };
+  if (isAgain || isOver) return { ...NOTHING, value: declaredReturnValue(state, value.file, fact) };
   const { caller } = state;
   state.caller = value;
   state.running.add(current);
@@ -108,7 +108,7 @@ function runIsolated(state: InterpreterState, run: Run, fact: FunctionFact): Sum
 }
 
 /** Returns the value of the declared return type, which may refer to itself: `get oars(): Shed['oars']`. */
-function promisedBy(state: InterpreterState, file: string, { id, returns }: FunctionFact): Value {
+function declaredReturnValue(state: InterpreterState, file: string, { id, returns }: FunctionFact): Value {
   const key = `:${functionKey(file, id)}`;
   if (state.running.has(key)) return UNKNOWN;
   state.running.add(key);
@@ -152,10 +152,10 @@ function functionsSeenBy(scope: Scope): string {
 }
 
 /** After this many runs exhaust the budget, the partial summary is memoized: another try would get no further. */
-const MOST_LOST = 2;
+const MAX_CUT_RUNS = 2;
 
 /** Returns the memoized summary, if any, and replays its changes to lists. */
-function recall(state: InterpreterState, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
+function findMemoized(state: InterpreterState, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
   const latest = memory.get(key) ?? state.account.givenUp.get(key);
   const lists = latest?.lists;
   const known =
@@ -178,7 +178,8 @@ function keep(state: InterpreterState, memory: Map<string, Summary>, key: string
   const lost = (account.lost.get(key) ?? 0) + 1;
   account.lost.set(key, lost);
   // Another service has a budget of its own, and tries again.
-  if (lost >= MOST_LOST) (memory === state.summaries ? account.givenUp : memory).set(key, { ...summary, isCut: true });
+  if (lost >= MAX_CUT_RUNS)
+    (memory === state.summaries ? account.givenUp : memory).set(key, { ...summary, isCut: true });
 }
 
 /** Returns the scopes captured by closures among the values or in their fields. */
@@ -269,7 +270,7 @@ const parameterIndexes = oncePerObject(
     ),
 );
 
-/** An arrow function keeps the `super` of the method that it stands in. */
+/** Returns the function's class. An arrow function inherits it, and so `super`, from the enclosing method. */
 function classAround(state: InterpreterState, file: string, fact: FunctionFact): ClassRef | null {
   if (fact.classId !== null) return { file, id: fact.classId };
   return fact.isArrow && fact.parent !== null

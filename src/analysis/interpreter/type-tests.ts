@@ -5,7 +5,7 @@ import { evaluate, nameValue } from './evaluate.js';
 import type { Frame, InterpreterState } from './state.js';
 import { typeValue } from './typing.js';
 
-/** Truth of `order instanceof Order`, asked of a parameter whose type, if it has one, is known in all of its parts. */
+/** Evaluates `order instanceof Order` for a parameter that is untyped or whose type fully resolves. Null if undecided. */
 export function isInstance(
   state: InterpreterState,
   frame: Frame,
@@ -26,7 +26,7 @@ export function isInstance(
   return answers.size === 1 ? ([...answers][0] ?? null) : null;
 }
 
-/** Truth of `Array.isArray(orders)`, asked of a parameter that may be one or many by its type: `Order | Order[]`. */
+/** Evaluates `Array.isArray(orders)` for a parameter of a type like `Order | Order[]`. Null if undecided. */
 export function isList(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   const {
     callee,

@@ -59,10 +59,10 @@ const LANGUAGE = new Set([
   'Response',
   'AbortController',
 ]);
-/** Types within types are looked into this far. */
+/** Maximum nesting depth of types. */
 export const DEEPEST = 6;
-/** An alias is another name for a type, hardly a level of its own. */
-const OF_AN_ALIAS = 0.25;
+/** The depth that an alias adds: less than a level, since it only renames a type. */
+const ALIAS_DEPTH = 0.25;
 
 /** Returns the abstract value of a declared type. */
 export function typeValue(state: InterpreterState, file: string, type: TypeFact | null, depth = 0): Value {
@@ -302,18 +302,18 @@ function aliasValue(state: InterpreterState, symbol: TypeSymbol, depth: number):
     symbol,
     (type?.kind === 'union' ? type.args : [type]).flatMap((part) => part?.members ?? []),
   );
-  return made.kind === 'unknown' ? typeValue(state, symbol.file, type, depth + OF_AN_ALIAS) : made;
+  return made.kind === 'unknown' ? typeValue(state, symbol.file, type, depth + ALIAS_DEPTH) : made;
 }
 
-/** A port has an implementation or two, one of them for tests; what more classes have in common is a role, such as that of a handler. */
-const MOST_OF_A_PORT = 3;
+/** A port has few implementations, one of them for tests. An interface with more is a role, such as a handler. */
+const MAX_PORT_CLASSES = 3;
 
 /** Returns the project's implementations of a package's interface. Null if the package is known, or there are none but test doubles, or too many. */
 function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'external' }>): Value | null {
   const classes = state.program.concreteClasses(symbol);
   if (
     !state.catalog.isForeign(symbol.module) ||
-    classes.length > MOST_OF_A_PORT ||
+    classes.length > MAX_PORT_CLASSES ||
     classes.every((ref) => isStandIn(state.program, symbol, ref))
   )
     return null;
@@ -404,7 +404,7 @@ export function externalType(
   return external(canonical.slice(0, colon), canonical.slice(colon + 1), { target });
 }
 
-/** With the members that type arguments tell: `Context<{ Bindings: Env }>`, `new Hono<{ Bindings: Env }>()`. */
+/** Adds the members that type arguments declare: `Context<{ Bindings: Env }>`, `new Hono<{ Bindings: Env }>()`. */
 export function withTypeArgs(
   state: InterpreterState,
   file: string,

@@ -34,7 +34,7 @@ export function recordUnreadCall(state: InterpreterState, { module, name }: Call
   if (specifier !== undefined) getOrMake(state.unreadCalls, name, () => new Set<string>()).add(specifier);
 }
 
-/** Adds that a call may write if its module was not read. Returns false if it was, or if the call only works on plain data: `order.lines.map(…)`. */
+/** Records a possible write for a call into an unread module. Returns false if the module was read, or the call works on plain data: `order.lines.map(…)`. */
 export function pushUnreadCall(
   state: InterpreterState,
   frame: Frame,

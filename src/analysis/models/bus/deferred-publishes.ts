@@ -17,7 +17,7 @@ interface Teller {
   readonly isBehind: boolean;
 }
 
-/** Those functions, by their lists. */
+/** The deferred publisher of each list. */
 export type Tellers = ReadonlyMap<KeptList, Teller>;
 
 interface Ran {
@@ -37,7 +37,7 @@ export function withLateSend(pair: Pair): Pair {
     : pair;
 }
 
-/** Notes functions that a timer runs, and the one that sets it: what they do may run at any time. */
+/** Records a timer's callbacks and the function that sets it, since their effects may occur at any time. */
 export function noteTimed(state: InterpreterState, { home }: Frame, { args: [given] }: Call): void {
   const { timed } = busState(state);
   const { program } = state;

@@ -1,7 +1,7 @@
 import type { Value } from '../../domain/values.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** The names of classes, also of those that a package has: contracts that several services share. */
+/** Returns the names of the classes in a value, including those from packages, such as contracts shared by services. */
 export function classNamesIn(state: InterpreterState, value: Value): readonly string[] {
   if (value.kind === 'array') return value.items.flatMap((item) => classNamesIn(state, item));
   if (value.kind === 'union') return value.of.flatMap((each) => classNamesIn(state, each));

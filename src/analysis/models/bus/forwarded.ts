@@ -5,7 +5,7 @@ import { isParameter } from '../../interpreter/constants.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 
-/** A function that a wrapper such as `subscribe(queue, handle)` was given, and the call by which it gets the message. */
+/** A callback passed to a wrapper such as `subscribe(queue, handle)`, and the call site that passes it the message. */
 export interface Forwarded {
   readonly value: FunctionValue;
   readonly call: Span;

@@ -53,7 +53,7 @@ function handleUsedBy(state: InterpreterState, fn: FunctionValue): TransactionRe
   return undefined;
 }
 
-/** A statement that stores a job: in the transaction of whatever runs it. */
+/** Adds a publish for a SQL statement that enqueues a job, in the statement's transaction. */
 export function pushJob(
   frame: Frame,
   job: JobFunction,

@@ -31,7 +31,7 @@ export function pushSpelled(state: InterpreterState, frame: Frame, receiver: Ext
   }
 }
 
-/** The commands among some arguments, each with its name first: one word by word, one as a list, or a list of these. */
+/** Splits arguments into commands, name first. Accepts `'publish', a, b`, `['publish', a, b]` and a list of such lists. */
 function commandsIn(parts: readonly Part[]): readonly (readonly Part[])[] {
   const [first, second, ...others] = parts;
   if (first === undefined) return [];

@@ -20,7 +20,7 @@ import { functionKey } from '../../symbols/keys.js';
 import { addListener } from './listeners.js';
 import { eventName } from './publishes.js';
 
-const ROUNDS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
+const ITERATION_METHODS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
 
 /** Methods that return a list's items unchanged. */
 const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'values', 'concat']);
@@ -29,9 +29,9 @@ const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'val
 export interface EventSource {
   /** The index of the parameter that is or contains the event; null if the bus stored the event. */
   readonly parameter: number | null;
-  /** Members that lead from there, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Null: something else does. */
+  /** The property path from that parameter, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Null if it is no plain path. */
   readonly path: readonly string[] | null;
-  /** It is one of that list. */
+  /** The event is an item of that list. */
   readonly isItem?: boolean;
 }
 
@@ -121,8 +121,8 @@ export function noteOwnListener(
     });
 }
 
-/** Whether the name of a function says that it sends events, or lets those go that were kept. */
-function isCalledBus({ classes }: FileFacts, { name, classId }: FunctionFact): boolean {
+/** Whether a function's name suggests that it publishes events or flushes stored ones. */
+function hasBusName({ classes }: FileFacts, { name, classId }: FunctionFact): boolean {
   const words = `${name} ${(classId === null ? undefined : classes[classId])?.name ?? ''}`;
   return (
     name !== null &&
@@ -132,7 +132,7 @@ function isCalledBus({ classes }: FileFacts, { name, classId }: FunctionFact): b
 }
 
 function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
-  if (!isCalledBus(facts, fact)) return null;
+  if (!hasBusName(facts, fact)) return null;
   const seen = new Set<FunctionFact>([fact]);
   let found: EventSource | null = null;
   const deliveries = new Map<Expression, readonly (string | undefined)[]>();
@@ -146,7 +146,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   };
   const asked = new Set<string>();
   const lookInto = (helper: FunctionFact, names: Names): void => {
-    const key = askedKey(helper, names);
+    const key = helperKey(helper, names);
     if (asked.has(key)) return;
     asked.add(key);
     look(helper.body, names);
@@ -185,10 +185,10 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
       // `setImmediate(() => listener.handle(event))`
       lookLater(e.args, names);
       const helper = helperOf(facts, fact, e.callee);
-      // One that is a bus itself is told each of a list.
+      // A helper that is itself a bus receives each item of a list.
       const isBus =
         BUS_METHOD.test(helper?.name ?? '') &&
-        !isToldOne(e.args, names) &&
+        !passesEventAndListener(e.args, names) &&
         e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
       if (helper !== undefined && !isBus && !seen.has(helper)) lookInto(helper, namesIn(helper, e.args, names));
       if (!hears(facts, fact, e, listeners)) return;
@@ -210,7 +210,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
 }
 
 /** Returns a key for a helper and its arguments: `deliver(event, listener)` may be called both directly and from the bus's queue. */
-function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
+function helperKey({ id }: FunctionFact, { given, listeners }: Names): string {
   return [
     id,
     ...[...given].flatMap(([name, { parameter }]) => (parameter === null ? [] : [name])),
@@ -220,7 +220,7 @@ function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
 }
 
 /** Whether the arguments include both the bus's event and a listener: `dispatch(event, subscription)`. */
-function isToldOne(args: readonly Expression[], { given, listeners }: Names): boolean {
+function passesEventAndListener(args: readonly Expression[], { given, listeners }: Names): boolean {
   const isEvent = (arg: Expression): boolean => {
     const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
     return source?.parameter != null && source.path?.length === 0;
@@ -228,7 +228,7 @@ function isToldOne(args: readonly Expression[], { given, listeners }: Names): bo
   return args.some(isEvent) && args.some((arg) => arg.kind === 'name' && listeners.has(arg.name));
 }
 
-/** The event among what a listener is handed, also in what is put together for it: `listener.handle({ name, data })`. */
+/** Finds the event among a listener's arguments, also inside an object literal: `listener.handle({ name, data })`. */
 function eventAmong(
   args: readonly Expression[],
   given: Names['given'],
@@ -276,7 +276,7 @@ function nameParts(step: Step, names: Names): void {
   if (source !== undefined && source.path?.length !== 0) names.given.set(step.binding.name, source);
 }
 
-/** Notes a name for each item of a list: events that the bus is given, or what it keeps, listeners as well as events. */
+/** Records a variable that iterates over a list: events passed to the bus, or the bus's own listeners or events. */
 function addItem(name: string, list: Expression, { own, given, listeners }: Names): void {
   const source = sourceOf(list, given);
   if (source !== undefined && source.parameter !== null) given.set(name, { ...source, isItem: true });
@@ -342,7 +342,7 @@ function helperOf(
   return method === undefined ? undefined : functions[method.id];
 }
 
-/** What the parameters of a helper stand for that is called with these arguments. */
+/** Maps a helper's parameters to the events and listeners passed as arguments. */
 function namesIn(helper: FunctionFact, args: readonly Expression[], { given, listeners }: Names): Names {
   const inner: Names = {
     own: helper.parameters.flatMap(({ binding }) => boundNames(binding)),
@@ -374,7 +374,8 @@ function givenEvents(
   { callee, args }: Extract<Expression, { kind: 'call' }>,
   given: Names['given'],
 ): readonly { readonly event: string; readonly source: EventSource; readonly body: readonly Step[] }[] {
-  const source = callee.kind === 'member' && ROUNDS.has(callee.name) ? sourceOf(callee.object, given) : undefined;
+  const source =
+    callee.kind === 'member' && ITERATION_METHODS.has(callee.name) ? sourceOf(callee.object, given) : undefined;
   if (source === undefined || source.parameter === null) return [];
   return args.flatMap((arg) => {
     const fn = arg.kind === 'function' ? (facts.functions[arg.id] as FunctionFact) : null;
@@ -402,7 +403,7 @@ function givenItems(
   { callee, args }: Extract<Expression, { kind: 'call' }>,
   parameters: readonly string[],
 ): readonly FunctionFact[] {
-  if (callee.kind !== 'member' || !ROUNDS.has(callee.name) || !isOwn(callee.object, parameters)) return [];
+  if (callee.kind !== 'member' || !ITERATION_METHODS.has(callee.name) || !isOwn(callee.object, parameters)) return [];
   return args.flatMap((arg) => (arg.kind === 'function' ? [facts.functions[arg.id] as FunctionFact] : []));
 }
 

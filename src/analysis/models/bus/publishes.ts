@@ -47,7 +47,7 @@ export function pushPublish(
   call: Call,
 ): void {
   if (matcher.unless !== undefined && (isGiven(call, matcher.unless) || isNamed(frame, call, matcher.unless))) return;
-  if (matcher.only !== undefined && !isMeant(matcher.only, call)) return;
+  if (matcher.only !== undefined && !matchesOnlyPattern(matcher.only, call)) return;
   if (matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
   const isNoted = matcher.tellsNoted?.includes(call.method as string) === true;
   if (isNoted && !mayNote(state, receiver)) return;
@@ -57,7 +57,7 @@ export function pushPublish(
   const value =
     typeof matcher.message === 'object' && 'of' in matcher.message ? UNKNOWN : argument(call, matcher.message);
   const passed = parameterValue(frame.scope, parameter);
-  // What an aggregate has noted goes out on the bus of all.
+  // An aggregate's recorded events go to the global bus.
   const emitter = matcher.transport === 'in-process' && !isNoted ? emitterOf(state, receiver) : undefined;
   const isSignal = matcher.effect === 'signal';
   const made = isSignal
@@ -94,7 +94,7 @@ export function pushPublish(
   const isRetry = isReceived && isCaught(frame.scope);
   const isDropped = call.fact.discarded && !(matcher.isCall === true && call.fact.awaited);
   const isUnheard = isDropped && !onlyAsks(destinations[0] ?? null, state.disabledHeuristics);
-  const asks = isAsking(frame, matcher, call);
+  const asks = setsReplyAddress(frame, matcher, call);
   const isCold = matcher.isCold === true && call.fact.taken !== true;
   const isUnsent = isCold && call.fact.discarded;
   const effect: PublishEffect = {
@@ -118,7 +118,7 @@ export function pushPublish(
       isRetry ||
       matcher.effect === 'dispatch' ||
       (isReply && (!isUnheard || isUnsent)) ||
-      isAnswer(frame, matcher, call) ||
+      goesToReplyAddress(frame, matcher, call) ||
       asks ||
       isAnswered(state, frame, matcher, call),
     isCommand: isReply && isUnheard && !isUnsent,
@@ -182,8 +182,8 @@ function isNamed({ scope }: Frame, { fact: { args } }: Call, path: ArgumentPath)
   return isThere;
 }
 
-/** Whether the text of an argument, as far as the code tells it, says what the matcher asks for. */
-function isMeant({ argument: path, matches }: NonNullable<PublishMatcher['only']>, call: Call): boolean {
+/** Whether an argument's statically known string matches the matcher's `only` pattern. */
+function matchesOnlyPattern({ argument: path, matches }: NonNullable<PublishMatcher['only']>, call: Call): boolean {
   const written = expressionAt(call, path);
   return matches.test(textOf(call, [path]) ?? (written?.kind === 'template' ? written.text : ''));
 }
@@ -216,7 +216,7 @@ function ownTransaction({ transaction }: ExternalValue): TransactionRef | undefi
 }
 
 /** Whether the destination is a received message's reply address. */
-function isAnswer(frame: Frame, { destination, replyTo }: PublishMatcher, call: Call): boolean {
+function goesToReplyAddress(frame: Frame, { destination, replyTo }: PublishMatcher, call: Call): boolean {
   if (replyTo === undefined) return false;
   return destination.some((path) => {
     const written = expressionAt(call, path);
@@ -227,7 +227,7 @@ function isAnswer(frame: Frame, { destination, replyTo }: PublishMatcher, call: 
 }
 
 /** Whether the call sets a reply address. One read from an options parameter does not count, since it may be absent. */
-function isAsking({ scope }: Frame, { asks }: PublishMatcher, call: Call): boolean {
+function setsReplyAddress({ scope }: Frame, { asks }: PublishMatcher, call: Call): boolean {
   const address = asks === undefined ? null : expressionAt(call, asks);
   if (asks === undefined || address === null || truthOf(argument(call, asks)) === false) return false;
   return address.kind !== 'member' || address.object.kind !== 'name' || !isParameter(scope, address.object.name);
@@ -358,7 +358,7 @@ function classNames(state: InterpreterState, value: Value): readonly string[] {
     if (inner.kind === 'array') return inner.items.flatMap((item) => classNames(state, item));
     // `new OrderPlaced(order)`, of a package of contracts that several services share.
     if (inner.kind === 'external') return inner.isMade === true ? [inner.type] : [];
-    // One of all the events there are, by its declared type: that names none.
+    // An instance guessed from a declared type may be any event, so it names none.
     return inner.kind === 'instance' && !inner.isGuess ? [state.program.classFact(inner.ref).name] : [];
   });
   return [...new Set(names)].filter((name) => name !== null);

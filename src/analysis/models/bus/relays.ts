@@ -35,7 +35,7 @@ export function noteRelayed(state: InterpreterState, message: readonly Value[], 
 export const isCalledOutbox = oncePerText((table) => OUTBOX_NAME.test(table));
 const isNamedForRelay = oncePerText(OUTBOX_RELAY.test);
 
-/** Whether the name of a table says that it holds events or is a queue. Of concerts there are events, too: only one that workers take rows from is meant. */
+/** Whether a table is named like an event table or queue. "Events" may be concerts, so it counts only if workers claim its rows. */
 export function isEventQueue(table: string): boolean {
   return EVENT_QUEUE_TABLE.test(table);
 }
@@ -92,7 +92,7 @@ export function findMark(
   { effect, rows }: Occurrence<PublishEffect>,
 ): Mark | null {
   const { target } = write;
-  // A relay sends what the rows say: an event of the code's own, told in the process, is another one than the row that is saved next.
+  // A relay sends the rows' content. A named in-process event is unrelated to the row that is saved next.
   if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null))
     return null;
   if (target === null ? rows?.some(isOutbox) === true : rows?.includes(target) === true && isOutbox(target))

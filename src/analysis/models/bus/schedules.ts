@@ -59,7 +59,7 @@ function rootOf(e: Expression): Expression {
   return e.kind === 'member' ? rootOf(e.object) : e;
 }
 
-/** Whether the caller, or a list in the code, gives a text. */
+/** Whether an expression evaluates to constant strings, such as from a caller or a literal list. */
 function isLiteral({ state, frame }: Context, e: Expression): boolean {
   let isText = false;
   collect(frame, () => {

@@ -48,7 +48,7 @@ export function noteSubscribers(
       ? methodsIn(state, value.items, method).map((one) => ({ value: one, to: named }))
       : callbacksIn(value, named),
   );
-  if (state.catalog.isInProcess(bus)) noteHearing(state, frame, call, { bus, emitter, named, callback, found });
+  if (state.catalog.isInProcess(bus)) recordListeners(state, frame, call, { bus, emitter, named, callback, found });
   for (const { value, to } of found) {
     note(state, {
       value,
@@ -95,7 +95,7 @@ function sourceKey({ file, home }: Frame, { receiver }: Call): string {
 }
 
 /** Records the listeners of an in-process event. A listener that is a parameter is resolved at the callers. */
-function noteHearing(
+function recordListeners(
   state: InterpreterState,
   frame: Frame,
   call: Call,
@@ -158,7 +158,7 @@ function methodsIn(state: InterpreterState, items: readonly Value[], method: str
     });
 }
 
-/** A class, or that which a function loads: `() => import('./tell-sales')`. */
+/** Returns the class that a value is, or that it loads: `() => import('./tell-sales')`. */
 function classesIn(state: InterpreterState, value: Value): readonly ClassRef[] {
   if (value.kind === 'class') return [value.ref];
   if (value.kind !== 'function') return [];
@@ -213,14 +213,14 @@ function notePicked(
   const names = picking.flatMap(({ args }) => args).flatMap((arg) => classNamesIn(state, evaluate(state, frame, arg)));
   // The callbacks are the subscribers, not the enclosing function that sets up the stream.
   for (const name of names) busState(state).subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
-  const isAll = picking.length === 0 && operators.every((operator) => !CHOOSES.test(nameOf(operator) ?? ''));
+  const isAll = picking.length === 0 && operators.every((operator) => !FILTER_OPERATORS.test(nameOf(operator) ?? ''));
   const destinations = names.length > 0 ? names : [isAll ? '**' : null];
   const found = [
     ...workOnTheWay(state, frame, call),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
   ].flatMap((value) => (value.kind === 'function' ? [value] : []));
   for (const destination of destinations) {
-    noteHearing(state, frame, call, {
+    recordListeners(state, frame, call, {
       bus,
       emitter: [],
       named: destination,
@@ -241,12 +241,12 @@ function notePicked(
 }
 
 /** Operators whose function does something for each event. */
-const WORKS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
+const EFFECT_OPERATORS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
 
 /** Returns the callbacks of operators that run before the subscriber: `placed.pipe(concatMap(tell)).subscribe()`. */
 function workOnTheWay(state: InterpreterState, frame: Frame, { receiver }: Call): readonly Value[] {
   const given = operatorsOf(frame, receiver)
-    .filter((operator) => WORKS.test(nameOf(operator) ?? ''))
+    .filter((operator) => EFFECT_OPERATORS.test(nameOf(operator) ?? ''))
     .flatMap(({ args }) => args.slice(0, 1));
   return given
     .flatMap((e) => alternatives(evaluate(state, { ...frame, nodes: [] }, e)))
@@ -254,7 +254,7 @@ function workOnTheWay(state: InterpreterState, frame: Frame, { receiver }: Call)
 }
 
 /** Operators that let only some events through. */
-const CHOOSES = /^(?:filter|first|find|take|skip|partition|single|elementAt|last)/;
+const FILTER_OPERATORS = /^(?:filter|first|find|take|skip|partition|single|elementAt|last)/;
 
 /** The operators that a stream was piped through, as far as they are calls: `bus.pipe(ofType(OrderPlaced), delay(10))`. */
 function operatorsOf(frame: Frame, stream: Expression | null): readonly CallFact[] {
