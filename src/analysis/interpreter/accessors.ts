@@ -8,7 +8,7 @@ import { pushCall } from './push-calls.js';
 import { functionRef, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Runs an accessor; where it is known what reads or assigns, that calls it. */
+/** Runs a getter or setter and returns its value. If the access site `at` is known, records its effects as a call there. */
 export function runAccessor(
   state: InterpreterState,
   frame: Frame,
@@ -55,7 +55,7 @@ export function runAccessor(
   return summary.value;
 }
 
-/** Runs what an assignment to a member calls, if anything. False: there is no setter. */
+/** Runs the setter for `object.name = value`. Returns false if there is none. */
 export function runSetter(
   state: InterpreterState,
   frame: Frame,

@@ -1,3 +1,4 @@
+// Infers the values of untyped parameters from the arguments at `new C(…)` and `f(…)` throughout the project.
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
@@ -15,46 +16,46 @@ import { functionRef, homeOf, type Frame, type InterpreterState } from './state.
 import { runSteps } from './steps.js';
 import { typeValue } from './typing.js';
 
-/** Where a class is made, or a function is called, by its name. */
+/** A `new` expression or call site whose callee is resolved by name. */
 interface Site {
   readonly file: string;
-  /** Function that it stands in; null: at the top of the module. */
+  /** The enclosing function; null at the top level of a module. */
   readonly home: FunctionFact | null;
   readonly args: readonly Expression[];
-  /** What `madeAt` of an object says that is made there. */
+  /** The `madeAt` of objects allocated at this site. */
   readonly key: string;
 }
 
-/** Tells one place where a class is made from the others. */
+/** Returns the unique key of an allocation site. */
 export function siteKey(file: string, { start }: Expression): string {
   return `${file}:${start}`;
 }
 
-/** Sites that are looked at; more of them tell nothing new. */
+/** At most this many sites are evaluated; more rarely add information. */
 const MOST_SITES = 12;
-/** How far what a function is given is followed to what those that call it are given. */
+/** How many levels of callers an argument is traced through. */
 const DEEPEST = 4;
 
-/** What an expression is evaluated for. */
+/** The context in which an argument is evaluated. */
 interface Asked {
   readonly depth: number;
-  /** Class whose objects are asked about, where the expression stands in one above it. */
+  /** The subclass being resolved, if the expression is in one of its base classes. */
   readonly heir: ClassRef | null;
 }
 
-/** What a parameter of a constructor is given wherever the class is made, or for the objects of a class below it: types that are not declared are seen there. */
+/** Returns the union of the arguments for a constructor parameter, for instances of `heir`. This supplies undeclared types. */
 export function givenToConstructor(state: InterpreterState, ref: ClassRef, index: number, heir: ClassRef = ref): Value {
   const there =
     heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
   if (there.length > 0) return givenTo(state, there, index, { depth: 0, heir: null });
-  const own = givenTo(state, handedUp(state, ref, heir), index, { depth: 0, heir });
+  const own = givenTo(state, superCallSites(state, ref, heir), index, { depth: 0, heir });
   return own.kind === 'unknown'
     ? givenTo(state, constructedAt(state.program, ref), index, { depth: 0, heir: null })
     : own;
 }
 
-/** Where the objects of a class give something to the constructor of one above it: `super('order.placed')` of the class in between, or where they are made. */
-function handedUp(state: InterpreterState, ref: ClassRef, heir: ClassRef): readonly Site[] {
+/** Returns the sites that pass arguments from `heir` to the base constructor: an intermediate `super('order.placed')`, or else `new Heir(…)`. */
+function superCallSites(state: InterpreterState, ref: ClassRef, heir: ClassRef): readonly Site[] {
   const chain = chainOf(state, heir);
   const at = chain.findIndex(({ file, id }) => file === ref.file && id === ref.id);
   const between = chain
@@ -64,21 +65,21 @@ function handedUp(state: InterpreterState, ref: ClassRef, heir: ClassRef): reado
   return at > 0 ? constructedAt(state.program, heir) : [];
 }
 
-/** Whether a class is made somewhere without a parameter of its constructor: that has its default value there. */
+/** True if some `new` omits this constructor argument, so that its default value applies. */
 export function isLeftOut(state: InterpreterState, ref: ClassRef, index: number): boolean {
   return constructedAt(state.program, ref).some(
     ({ args }) => args.length <= index && !args.some(({ kind }) => kind === 'spread'),
   );
 }
 
-/** Whether a class is made somewhere with something for a parameter of its constructor. */
+/** True if some `new` may pass this constructor argument. */
 export function isHandedIn(state: InterpreterState, ref: ClassRef, index: number): boolean {
   return constructedAt(state.program, ref).some(
     ({ args }) => args.length > index || args.some(({ kind }) => kind === 'spread'),
   );
 }
 
-/** Every place where the code makes objects of a class, or of one below it. */
+/** Returns every allocation site of a class or its subclasses. */
 export function madeAt(program: Program, ref: ClassRef): readonly { readonly file: string; readonly start: number }[] {
   return program
     .concreteClasses({ kind: 'class', ...ref })
@@ -86,19 +87,19 @@ export function madeAt(program: Program, ref: ClassRef): readonly { readonly fil
     .map(({ file, key }) => ({ file, start: Number(key.slice(key.lastIndexOf(':') + 1)) }));
 }
 
-/** Whether the code makes objects of the class itself, or one below it hands something to its constructor. */
+/** True if the class is instantiated directly, or a subclass calls its constructor. */
 export function isMade(program: Program, ref: ClassRef): boolean {
   return sitesIn(program).has(symbolKey({ kind: 'class', ...ref }));
 }
 
-/** Whether the code makes objects of a class in several places. */
+/** True if the class has more than one allocation site. */
 export function isMadeOften(program: Program, ref: ClassRef): boolean {
   return constructedAt(program, ref).length > 1;
 }
 
 const constructed = new WeakMap<Program, Map<string, readonly Site[]>>();
 
-/** Where a class is made, or one of those below it that hand on what they are made with. A base class may have thousands: they are looked up once. */
+/** Returns the allocation sites of a class and of its subclasses without a constructor. Memoized, since there may be thousands. */
 function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
   const sites = getOrMake(constructed, program, () => new Map<string, readonly Site[]>());
   const key = symbolKey({ kind: 'class', ...ref });
@@ -125,7 +126,7 @@ function argumentAt(state: InterpreterState, { file, home, args }: Site, index: 
     : valueAt(state, file, home, arg, asked);
 }
 
-/** What an expression in a function is, or at the top of a file, as far as the names in it tell. */
+/** Evaluates an expression outside a run of its function, using only the definitions of the variables that it reads. */
 export function valueAt(
   state: InterpreterState,
   file: string,
@@ -144,7 +145,7 @@ export function valueAt(
   return value.kind === 'undefined' ? UNKNOWN : value;
 }
 
-/** A frame for an expression in a function of which just the names in it, and what these are made of, are known. */
+/** Builds a frame that binds only the variables on which `arg` depends. */
 function frameAt(
   state: InterpreterState,
   file: string,
@@ -154,8 +155,8 @@ function frameAt(
   const chain: FunctionFact[] = [fact];
   for (let parent = fact.parent; parent !== null && chain[0]?.classId === null; parent = chain[0]?.parent ?? null)
     chain.unshift(state.program.functionFact(file, parent));
-  const needed = namesBehind(state, file, arg);
-  const steps = chain.map(({ body }) => stepsFor(state, file, body, needed));
+  const needed = namesUsedBy(state, file, arg);
+  const steps = chain.map(({ body }) => sliceFor(state, file, body, needed));
   const classId = chain[0]?.classId ?? null;
   let frame: Frame = {
     ...moduleFrame(state, file),
@@ -175,13 +176,13 @@ function frameAt(
         isBoundary: true,
       },
     };
-    bindGiven(state, frame, current, { needed, asked });
+    bindNeededParameters(state, frame, current, { needed, asked });
     runSteps(state, frame, steps[index] ?? []);
   });
   return frame;
 }
 
-function bindGiven(
+function bindNeededParameters(
   state: InterpreterState,
   frame: Frame,
   fact: FunctionFact,
@@ -222,14 +223,14 @@ function parameterOf(
       );
 }
 
-/** The steps of a function that say what some names are; the names that these take are added. */
-function stepsFor(state: InterpreterState, file: string, body: readonly Step[], needed: Set<string>): readonly Step[] {
+/** Returns the backward slice of `body` for the `needed` variables, and adds their dependencies to `needed`. */
+function sliceFor(state: InterpreterState, file: string, body: readonly Step[], needed: Set<string>): readonly Step[] {
   const all = allSteps(body);
   const chosen = new Set<Step>();
   for (let before = -1; before < chosen.size;) {
     before = chosen.size;
     for (const step of all) {
-      if (chosen.has(step) || !says(step, needed)) continue;
+      if (chosen.has(step) || !definesAny(step, needed)) continue;
       chosen.add(step);
       visitSteps([step], namesInto(state, file, needed));
     }
@@ -237,8 +238,8 @@ function stepsFor(state: InterpreterState, file: string, body: readonly Step[], 
   return all.filter((step) => chosen.has(step));
 }
 
-/** Whether a step declares one of these names, gives it a value, or puts something into it. */
-function says(step: Step, names: ReadonlySet<string>): boolean {
+/** True if the step declares or assigns one of these variables, or assigns one of their properties. */
+function definesAny(step: Step, names: ReadonlySet<string>): boolean {
   if (step.kind === 'declare')
     return step.binding.kind === 'name'
       ? names.has(step.binding.name)
@@ -250,8 +251,8 @@ function says(step: Step, names: ReadonlySet<string>): boolean {
   return target.kind === 'name' && names.has(target.name);
 }
 
-/** The names that an expression takes, those in its functions among them. */
-function namesBehind(state: InterpreterState, file: string, e: Expression): Set<string> {
+/** Returns the variable names that an expression uses, including those in its closures. */
+function namesUsedBy(state: InterpreterState, file: string, e: Expression): Set<string> {
   const names = new Set<string>();
   visitExpression(e, namesInto(state, file, names));
   return names;
@@ -292,12 +293,12 @@ function indexOf(program: Program): Map<string, Site[]> {
   return index;
 }
 
-/** Key of what the constructor of a class gives to the one above it. */
+/** Returns the index key of the `super(…)` calls of a class. */
 function superOf(cls: ClassRef): string {
   return `super:${symbolKey({ kind: 'class', ...cls })}`;
 }
 
-/** What a call calls or makes by its name, and with what. */
+/** Returns the index key and arguments of a call or `new`, or null if the callee cannot be resolved by name. */
 function calledBy(
   program: Program,
   file: string,

@@ -5,7 +5,7 @@ import type { InterpreterState } from './state.js';
 
 const imported = new WeakMap<Program, ReadonlySet<string>>();
 
-/** What a handle of the ambient transaction is: the package that the project imports beside it says of which ORM. */
+/** Returns the type of the ambient transaction's handle. It depends on which ORM package the project also imports. */
 export function handleType({ program }: InterpreterState, { yields, besides = {} }: OfAdapter): ExternalName {
   const modules = getOrMake(imported, program, () => program.importedModules());
   const beside = Object.keys(besides).find((module) => modules.has(module));

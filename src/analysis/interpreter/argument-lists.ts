@@ -53,7 +53,7 @@ export function alignCallback({ args, fact }: Call, { parameters }: FunctionFact
     : args;
 }
 
-/** Whether a function reports its end through a callback: one that it is given last, or that `promisify` would add. */
+/** True if a function signals completion through a callback: its last argument, or the one that `promisify` would add. */
 export function callsBack({ isAsync, parameters }: FunctionFact, args: readonly Value[]): boolean {
   const [last, given] = [parameters.at(-1)?.binding, args.at(-1)];
   return (

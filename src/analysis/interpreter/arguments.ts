@@ -1,14 +1,15 @@
+// Reads the argument that an adapter points to with an `ArgumentPath`: a position, or a property of an options object.
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Expression } from '../../ir/facts.js';
 import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
 import type { Call } from './calls.js';
 
-/** The value at a path. */
+/** Returns the abstract value of the argument at a path. */
 export function argument(call: Pick<Call, 'args'>, path: ArgumentPath): Value {
   return argumentsAt(call, path)[0] ?? UNKNOWN;
 }
 
-/** The value at a path; where a list of messages says it in each of them, all of these. */
+/** Returns the values at a path: one per message if the argument is an array of messages. */
 function argumentsAt(call: Pick<Call, 'args'>, path: ArgumentPath): readonly Value[] {
   if (typeof path === 'number') return [call.args[path] ?? UNKNOWN];
   const object = call.args[path.argument];
@@ -16,13 +17,13 @@ function argumentsAt(call: Pick<Call, 'args'>, path: ArgumentPath): readonly Val
   const fields = object?.kind === 'object' ? object.fields : object?.kind === 'external' ? object.extra : null;
   const value = fields == null ? undefined : fieldAt(fields, path.property);
   if (value !== undefined) return [value];
-  // A list of messages says where they go in each of them.
+  // In a batch, each message names its own destination.
   const list =
     fields === null || fields === undefined ? undefined : [...fields.values()].find((field) => field.kind === 'array');
   return list?.kind === 'array' ? fieldsOf(list.items, path.property) : [];
 }
 
-/** A field, or `target.address`: one of an object within. */
+/** Returns a field by name or by dotted path, such as `target.address`. */
 function fieldAt(fields: ReadonlyMap<string, Value>, property: string): Value | undefined {
   const dot = property.indexOf('.');
   if (dot < 0) return fields.get(property);
@@ -36,7 +37,7 @@ function fieldsOf(items: readonly Value[], name: string): readonly Value[] {
     .flatMap((item) => (item.kind === 'object' ? [item.fields.get(name) ?? UNKNOWN] : []));
 }
 
-/** The expression at a path, where it is written at the call. */
+/** Returns the expression at a path, if it is written at the call site. */
 export function expressionAt({ fact }: Call, path: ArgumentPath): Expression | null {
   return writtenAt(fact.args, path);
 }
@@ -48,7 +49,7 @@ export function writtenAt(args: readonly Expression[], path: ArgumentPath): Expr
   return object?.kind === 'object' ? (object.properties.find((p) => p.name === path.property)?.value ?? null) : null;
 }
 
-/** Whether a call is given something at a path, written there or in the value of what is. */
+/** True if the call passes the property at a path, inline or in the argument's value. Always true for a position. */
 export function isGiven(call: Call, path: ArgumentPath): boolean {
   if (typeof path === 'number' || expressionAt(call, path) !== null) return true;
   const object = call.args[path.argument];
@@ -56,7 +57,7 @@ export function isGiven(call: Call, path: ArgumentPath): boolean {
   return fields?.has(path.property) === true;
 }
 
-/** Every text that the first argument which is one may be; `${}`: one of which nothing is known. */
+/** Returns all possible strings at the first path that has any. `${}` marks an unknown part. */
 export function allTexts(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): readonly string[] {
   for (const path of paths) {
     const texts =
@@ -68,7 +69,7 @@ export function allTexts(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[
   return [];
 }
 
-/** A text, a prepared statement, or a list of these: `db.batch([db.prepare('INSERT …'), …])`. */
+/** Returns the SQL of a string, a prepared statement or an array of them: `db.batch([db.prepare('INSERT …'), …])`. */
 function statementsIn(given: Value): readonly string[] {
   return alternatives(given).flatMap((value) => {
     if (value.kind === 'array') return value.items.flatMap(statementsIn);
@@ -94,12 +95,12 @@ function wholeText(value: Value): string | null {
   return text === '' ? null : text;
 }
 
-/** First argument that is a text with something in it. */
+/** Returns the first string at these paths that has a known letter or digit. */
 export function textOf(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): string | null {
   return textsOf(call, paths)[0] ?? null;
 }
 
-/** The first argument that is a text with something in it, as a list; or these texts of a list of messages. */
+/** Like `textOf`, but returns one string per message of a batch, without duplicates. */
 export function textsOf(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): readonly string[] {
   for (const path of paths) {
     const texts = argumentsAt(call, path).flatMap((value) => firstText(value) ?? []);
@@ -108,15 +109,15 @@ export function textsOf(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]
   return [];
 }
 
-/** Whether there is a word in a text besides the parts that are not known. */
-function saysSomething(text: string): boolean {
+/** True if the known parts of a string contain a letter or digit. */
+function hasKnownText(text: string): boolean {
   return /[\p{L}\p{N}]/u.test(text.replaceAll('${}', ''));
 }
 
 function firstText(given: Value): string | null {
   for (const value of alternatives(given)) {
     const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : null;
-    if (text !== null && saysSomething(text)) return text;
+    if (text !== null && hasKnownText(text)) return text;
   }
   return null;
 }

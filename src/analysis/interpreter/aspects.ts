@@ -1,3 +1,4 @@
+// Runs a method through the project's own decorators and interceptors.
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import { hasKind, kindsIn, type Node } from '../domain/effects.js';
 import { valueKey } from '../domain/keys.js';
@@ -19,12 +20,12 @@ import { homeOf, type InterpreterState, type Summary } from './state.js';
 import { summarizeFunction, type Run } from './summaries.js';
 import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
-/** What is around the methods of the project, as far as it was asked for. */
+/** Cache of the wrappers of each method, filled on demand. */
 export type Arounds = Map<string, Around | null>;
 
-/** What decorators and interceptors of the project put around a method. */
+/** The project's decorators and interceptors that wrap a method. */
 interface Around {
-  /** What decorators make of it; null: they leave it alone. */
+  /** The function that decorators replace the method with; null if they do not. */
   readonly decorated: FunctionValue | null;
   /** Methods that a framework calls in place of the handler, innermost first. */
   readonly interceptors: readonly Interceptor[];
@@ -34,21 +35,21 @@ interface Interceptor {
   readonly value: FunctionValue;
   readonly gives: Value;
   readonly next: string;
-  /** It does not look at what the handler gives. */
+  /** True if it ignores the handler's result. */
   readonly isUnseen: boolean;
-  /** Lists that it looks at: it may tell of what the handler has put there, `events.flush()`. */
+  /** The lists that it reads. It may publish what the handler added to them: `events.flush()`. */
   readonly looksAt: readonly KeptList[];
-  /** It does nothing to speak of where these lists are empty. */
+  /** True if it has no relevant effects when those lists are empty. */
   readonly isIdle: boolean;
 }
 
-/** A method, and the class that `this` is in it. */
+/** A method with its receiver. */
 interface Method {
   readonly value: FunctionValue;
   readonly fact: FunctionFact;
 }
 
-/** What a method does that the project has put code around. Null: it has not, or what that does is nothing to us. */
+/** Returns the summary of a method with its wrappers, or null if it has no wrapper with relevant effects. */
 export function runAround(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
   if (
     !state.isJavaScript ||
@@ -60,7 +61,7 @@ export function runAround(state: InterpreterState, run: Run, fact: FunctionFact)
   const key = `${functionKey(run.value.file, run.value.id)}(${valueKey(run.value.self)})`;
   let around = state.arounds.get(key);
   if (around === undefined) {
-    state.arounds.set(key, null); // what it calls itself is not around it
+    state.arounds.set(key, null); // recursive calls run unwrapped
     state.arounds.set(key, (around = findAround(state, { value: run.value, fact })));
   }
   if (around === null) return null;
@@ -71,7 +72,7 @@ export function runAround(state: InterpreterState, run: Run, fact: FunctionFact)
     : summarizeFunction(state, { ...run, value: decorated, args: givenTo(decorated, run.args) });
 }
 
-/** Nobody in the project calls it: a framework does so, through the interceptors. */
+/** Summarizes an entry point as the framework calls it: through its interceptors. */
 function runIntercepted(
   state: InterpreterState,
   run: Run,
@@ -81,19 +82,27 @@ function runIntercepted(
   const given = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
   let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: given };
   let args: readonly Value[] = given;
-  const noted = notedBy(state, { ...run, value: { ...value, preset: [] }, args: given, isEntry: false }, interceptors);
+  const noted = listsFilledBy(
+    state,
+    { ...run, value: { ...value, preset: [] }, args: given, isEntry: false },
+    interceptors,
+  );
   for (const { value: interceptor, gives, next, isUnseen, looksAt, isIdle } of interceptors) {
     const tellsNoted = looksAt.some((list) => noted.has(list));
     if (isIdle && !tellsNoted) continue;
-    // What others have noted is nothing to this handler.
+    // Items that other handlers added do not count for this one.
     args = [gives, nextOf({ ...value, isUnseen: !tellsNoted && (isUnseen || looksAt.some(isFilled)) }, next)];
     value = { ...interceptor, isBare: true, preset: args };
   }
   return summarizeFunction(state, { ...run, value: { ...value, preset: [] }, args, isEntry: false });
 }
 
-/** The lists among those that interceptors look at into which the handler puts something. They find there what this request has put there, and not others. */
-function notedBy(state: InterpreterState, handler: Run, interceptors: readonly Interceptor[]): ReadonlySet<KeptList> {
+/** Returns the lists that the handler adds to and an interceptor reads. The interceptor then sees only this request's items. */
+function listsFilledBy(
+  state: InterpreterState,
+  handler: Run,
+  interceptors: readonly Interceptor[],
+): ReadonlySet<KeptList> {
   const lists = new Set(interceptors.flatMap(({ looksAt }) => looksAt));
   if (lists.size === 0) return lists;
   const puts = apart(state.lists, () => summarizeFunction(state, handler).lists?.puts ?? []);
@@ -112,7 +121,7 @@ function findAround(state: InterpreterState, method: Method): Around | null {
   let current = bare;
   for (const decorator of fact.decorators.toReversed()) {
     const applied = ownDecorator(state, value.file, decorator);
-    if (applied === null || !matters(state, method, applied)) continue;
+    if (applied === null || !wrapperHasEffects(state, method, applied)) continue;
     current = decorated(state, method, applied, current) ?? current;
   }
   const interceptors = interceptorsOf(state, value.file, fact).flatMap(
@@ -120,7 +129,7 @@ function findAround(state: InterpreterState, method: Method): Around | null {
       const home = homeOf(state, interceptor.file, state.program.functionFact(interceptor.file, interceptor.id));
       const runEmpty = (gives: Value): Summary =>
         summarizeFunction(state, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
-      if (isNothing(runEmpty(externalOf(matcher.gives)))) return []; // around no handler at all
+      if (isEmptySummary(runEmpty(externalOf(matcher.gives)))) return []; // no effects, whatever the handler
       const gives = externalOf(matcher.gives, { extra: toldOfHandler(state, value, fact, matcher) });
       const empty = runEmpty(gives);
       const one: Interceptor = {
@@ -129,9 +138,9 @@ function findAround(state: InterpreterState, method: Method): Around | null {
         next: matcher.next,
         isUnseen: !takesResult(state, interceptor, matcher.next),
         looksAt: [...(empty.lists?.reads.keys() ?? [])],
-        isIdle: !hasMeaning(empty.nodes),
+        isIdle: !hasRelevantEffects(empty.nodes),
       };
-      return isNothing(empty) ? [] : [one];
+      return isEmptySummary(empty) ? [] : [one];
     },
   );
   return current === bare && interceptors.length === 0
@@ -139,13 +148,13 @@ function findAround(state: InterpreterState, method: Method): Around | null {
     : { decorated: current === bare ? null : current, interceptors };
 }
 
-/** The function of the project that a decorator calls with what it decorates. */
+/** Returns the project function that implements a decorator, or null. */
 function ownDecorator(state: InterpreterState, file: string, decorator: DecoratorFact): FunctionValue | null {
   return alternatives(composedOf(state, file, decorator)).find((value) => value.kind === 'function') ?? null;
 }
 
-/** Whether what a decorator puts around a method writes, publishes or opens a transaction. Most of them log, check or measure. */
-function matters(state: InterpreterState, method: Method, applied: FunctionValue): boolean {
+/** True if a decorator's wrapper writes, publishes or opens a transaction. Most only log, validate or measure. */
+function wrapperHasEffects(state: InterpreterState, method: Method, applied: FunctionValue): boolean {
   const wrapped = decorated(state, method, applied, OF_THE_LANGUAGE);
   if (wrapped === null) return false;
   const { nodes } = summarizeFunction(state, {
@@ -154,19 +163,19 @@ function matters(state: InterpreterState, method: Method, applied: FunctionValue
     home: homeOf(state, method.value.file, method.fact),
     isEntry: true,
   });
-  return hasMeaning(nodes);
+  return hasRelevantEffects(nodes);
 }
 
-function isNothing({ nodes, lists }: Summary): boolean {
-  return lists === undefined && !hasMeaning(nodes);
+function isEmptySummary({ nodes, lists }: Summary): boolean {
+  return lists === undefined && !hasRelevantEffects(nodes);
 }
 
-function hasMeaning(nodes: readonly Node[]): boolean {
+function hasRelevantEffects(nodes: readonly Node[]): boolean {
   const kinds = kindsIn(nodes);
   return (['write', 'publish', 'store', 'transaction', 'undo'] as const).some((kind) => hasKind(kinds, kind));
 }
 
-/** What a decorator makes of a method: it gives another one, or puts it into the descriptor. Null: it leaves the method alone. */
+/** Applies a decorator and returns the replacement method, which it returns or stores in the descriptor. Null if there is none. */
 function decorated(
   state: InterpreterState,
   { value, fact }: Method,
@@ -175,7 +184,7 @@ function decorated(
 ): FunctionValue | null {
   const own = state.program.functionFact(decorator.file, decorator.id);
   const home = homeOf(state, decorator.file, own);
-  const isStandard = own.parameters.length === 2 && own.parameters.every(({ rest }) => !rest); // of the language; three parameters: of TypeScript
+  const isStandard = own.parameters.length === 2 && own.parameters.every(({ rest }) => !rest); // legacy TypeScript decorators take three
   const id = `around:${functionKey(decorator.file, decorator.id)}:${functionKey(value.file, value.id)}(${valueKey(value.self)})${current.kind}`;
   const descriptor: Value = { kind: 'object', fields: new Map([['value', current]]), id };
   const args = isStandard

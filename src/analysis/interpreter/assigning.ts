@@ -10,7 +10,7 @@ import { endsWithCallback, isCallback, isLastIndex, replaceArguments } from './a
 import { handOver } from './closures.js';
 import { exportKey } from './commonjs.js';
 import { constantKey } from './computed-keys.js';
-import type { KeyCopy } from './copied-by-key.js';
+import type { KeyCopy } from './copiedMembers-by-key.js';
 import { evaluate } from './evaluate.js';
 import { ANYTHING, noteExtension } from './extensions.js';
 import { modulesByName } from './folders.js';
@@ -28,11 +28,11 @@ import { staticKey } from './statics.js';
 import { collect } from './steps.js';
 import { asObject } from './whole-modules.js';
 
-/** What an assignment yields; the place that is assigned to holds it from then on. */
+/** Evaluates an assignment: stores the value in the target and returns it. */
 export function assign(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
   const work = (): Value => evaluate(state, frame, e.value);
-  // What is made for a field or a variable of a module is there for all: `this.instance ??= new Hub()`.
-  const given = isMade(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
+  // An object stored in a field or module variable is shared by all entries: `this.instance ??= new Hub()`.
+  const given = mayAllocate(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
   const value = plain(
     e.target.kind === 'index' && given.kind === 'unknown'
       ? (modulesByName(state, frame.file, e.value) ?? given)
@@ -43,10 +43,10 @@ export function assign(state: InterpreterState, frame: Frame, e: Extract<Express
 }
 
 /**
- * All members of one thing become those of another, one by one: `for (const key in source) target[key] = source[key]`, also as
- * `source[key].bind(source, deps)`. Null: something else is assigned.
+ * Returns the members copied by `for (const key in source) target[key] = source[key]`, also as
+ * `source[key].bind(source, deps)`. Null for any other assignment.
  */
-function copied(
+function copiedMembers(
   state: InterpreterState,
   frame: Frame,
   { target, value }: Extract<Expression, { kind: 'assign' }>,
@@ -74,11 +74,11 @@ function copied(
   );
 }
 
-/** Gives the target of a loop that copies by key the collaborators of its source: clients, and objects of the project. */
+/** For a loop that copies properties by key, copies those that hold library clients or instances of project classes. */
 export function copyCollaborators(state: InterpreterState, frame: Frame, { target, source }: KeyCopy): void {
   if (dotted(target) === null && target.kind !== 'this') return;
   const fields: (readonly [string, Value])[] = [];
-  // The loop has had the effects of its source already.
+  // The loop has already recorded the effects of evaluating `source`.
   collect(frame, () => {
     for (const each of alternatives(evaluate(state, frame, source)))
       if (each.kind === 'object') fields.push(...each.fields);
@@ -92,9 +92,9 @@ export function copyCollaborators(state: InterpreterState, frame: Frame, { targe
   }
 }
 
-/** Whether an expression makes an object, or may do so. */
-function isMade(e: Expression): boolean {
-  return e.kind === 'new' || (e.kind === 'choice' && [e.first, ...e.arms].some(isMade));
+/** True if an expression is `new`, or has a branch that is. */
+function mayAllocate(e: Expression): boolean {
+  return e.kind === 'new' || (e.kind === 'choice' && [e.first, ...e.arms].some(mayAllocate));
 }
 
 function isLocal({ scope }: Frame, target: Expression): boolean {
@@ -162,7 +162,7 @@ function assignTo(
       replaceArguments(frame, e.target.object, [...object.items.slice(0, -1), value]);
       return value;
     }
-    const members = object.kind === 'object' ? copied(state, frame, e) : null;
+    const members = object.kind === 'object' ? copiedMembers(state, frame, e) : null;
     if (members !== null && object.kind === 'object') {
       for (const [name, member] of members) object.fields.set(name, member);
       return value;
@@ -176,7 +176,7 @@ function assignTo(
       noteAssigned(state, exportKey(object.file, index.kind === 'string' ? index.value : ANY_FIELD), value);
     if (index.kind !== 'string') handOver(state, [value]);
     const before = object.kind === 'object' && index.kind === 'string' ? object.fields.get(index.value) : undefined;
-    if (before !== undefined && isBegunAnew(before, value)) return before;
+    if (before !== undefined && resetsListeners(before, value)) return before;
     if (mayVary(index) && e.value.kind !== 'index' && e.value.kind !== 'name') markMethodWrapper(value);
     assignIndex(state, object, index, value);
   } else if (e.target.kind === 'object' || e.target.kind === 'array') assignPattern(state, frame, e.target, value);
@@ -184,7 +184,7 @@ function assignTo(
   return value;
 }
 
-/** Gives a field a value. One of which nothing is known takes no client away: the callback that puts it there may be looked at once more without what it is given. */
+/** Sets a field. An unknown value never replaces a client or instance, since the assigning callback may be rerun without its arguments. */
 function setField({ fields }: Extract<Value, { kind: 'object' }>, name: string, value: Value): void {
   const known = fields.get(name);
   // It may be assigned on some paths only.
@@ -221,8 +221,8 @@ function assignPattern(
       );
 }
 
-/** Whether a list of those who listen would be an empty one, `handlers[name] ??= []`: they are not forgotten, however the code asks whether there are any. */
-function isBegunAnew(before: Value, value: Value): boolean {
+/** True if an empty array would replace a list of listeners: `handlers[name] ??= []`. The listeners are kept, however the reset is guarded. */
+function resetsListeners(before: Value, value: Value): boolean {
   return (
     before.kind === 'array' &&
     value.kind === 'array' &&
@@ -231,7 +231,7 @@ function isBegunAnew(before: Value, value: Value): boolean {
   );
 }
 
-/** `models[name] = model`, `channels[index] = channel`: things are found again under any name, data is not looked at. */
+/** `models[name] = model`, `channels[index] = channel`: under an unknown key, clients, classes, instances and modules are tracked; data is not. */
 function assignIndex(state: InterpreterState, object: Value, index: Value, value: Value): void {
   const isThing = alternatives(value).every(
     ({ kind }) => kind === 'external' || kind === 'class' || kind === 'instance' || kind === 'namespace',
@@ -242,7 +242,7 @@ function assignIndex(state: InterpreterState, object: Value, index: Value, value
   else if (isThing) object.fields.set(ANY_FIELD, union(object.fields.get(ANY_FIELD) ?? UNKNOWN, value));
 }
 
-/** `text += more`, `text = text + more`: the new one has all of the old. */
+/** True for `text += more` and `text = text + more`, where the new value contains the old. */
 function isAppended(name: string, value: Expression): boolean {
   const [first] = value.kind === 'other' || value.kind === 'template' ? value.parts : [];
   return first?.kind === 'name' && first.name === name;
@@ -258,7 +258,7 @@ function assignName(state: InterpreterState, frame: Frame, name: string, value: 
   noteAssigned(state, `${frame.file}#${name}`, value);
 }
 
-/** A variable of a module, or a field, was given a value. */
+/** Merges an assigned value into those known for a module variable or field. */
 function noteAssigned(state: InterpreterState, key: string, value: Value): void {
   const known = state.assigned.get(key);
   const isTelling =

@@ -15,13 +15,13 @@ import { summarizeFunction } from './summaries.js';
 /** Values in AsyncLocalStorage, such as the current transaction, and the lists and maps that may hold them. */
 export interface AsyncContextState {
   values: ReadonlyMap<string, Value>;
-  /** Changes whenever something is kept that does not end with the function that keeps it. */
+  /** Counts the stores that outlive the function that made them. */
   changes: number;
-  /** The handles that are kept at times, and where. */
+  /** Every transaction handle stored so far, by slot. */
   readonly known: Map<string, Value>;
-  /** What is kept around the handlers of requests. */
+  /** Values that middleware stores for request handlers. */
   readonly around: Map<string, Value>;
-  /** The places for which the functions that keep something have been run. */
+  /** The slots whose setter functions have already been run. */
   readonly sought: Set<string>;
 }
 
@@ -31,12 +31,12 @@ export function keptNothing(): AsyncContextState {
   return { values: NOTHING, changes: 0, known: new Map(), around: new Map(), sought: new Set() };
 }
 
-/** Equal where the same is kept. Empty: nothing is. */
+/** Returns the async context's part of a memoization key; empty if nothing is stored. */
 export function keptKey({ kept: { values } }: InterpreterState): string {
   return values.size === 0 ? '' : [...values].map(([name, value]) => `${name}=${valueKey(value)}`).join();
 }
 
-/** A call of something that keeps values for as long as something runs: `storage.run(store, work)`, `storage.getStore()`, `cls.set('trx', trx)`. Null: the call is about something else. */
+/** Models `storage.run(store, work)`, `storage.getStore()` and `cls.set('trx', trx)`. Returns null for any other call. */
 export function callKeeper(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const type = `${receiver.module}:${receiver.type}`;
   const keeps = state.catalog.type(type)?.keeps;
@@ -58,7 +58,7 @@ export function callKeeper(state: InterpreterState, frame: Frame, receiver: Exte
       () => undefined,
       () => runCallbacks(state, frame, call, [receiver]),
     );
-  if (keeps.get?.includes(method) === true) return keptAt(state, receiver, nameOf(place, call.args[0]));
+  if (keeps.get?.includes(method) === true) return readSlot(state, receiver, nameOf(place, call.args[0]));
   if (keeps.set?.includes(method) !== true) return null;
   const [first = UNKNOWN, second] = call.args;
   if (second === undefined) keep(state, place, first);
@@ -67,13 +67,13 @@ export function callKeeper(state: InterpreterState, frame: Frame, receiver: Exte
   return UNKNOWN;
 }
 
-/** Whether the code is that of a function which a framework runs for requests: what it keeps is there for the handlers behind it. */
+/** True in a function that a framework runs per request. What it stores is visible to later handlers. */
 function isMiddleware(state: InterpreterState, { home }: Frame): boolean {
   const fact = state.program.functionAt(home.span);
   return fact !== undefined && state.handlers.has(functionKey(home.file, fact.id));
 }
 
-/** Does some work with what is kept around it; behind it, the rest is kept again. */
+/** Runs `before` and `work`, then restores the async context. */
 function within<T>({ kept }: InterpreterState, before: () => void, work: () => T): T {
   const { values, changes } = kept;
   before();
@@ -96,8 +96,8 @@ function keep({ kept, catalog }: InterpreterState, name: string, value: Value): 
   kept.values = values;
 }
 
-/** What is kept under a name. Where handles are kept there at times, there is nothing at other times. */
-function keptAt(state: InterpreterState, receiver: ExternalValue, name: string): Value {
+/** Returns the value in a slot. A slot that holds a handle only in other contexts is `undefined` here. */
+function readSlot(state: InterpreterState, receiver: ExternalValue, name: string): Value {
   const { kept } = state;
   const held = kept.values.get(name);
   if (held !== undefined) return held;
@@ -108,7 +108,7 @@ function keptAt(state: InterpreterState, receiver: ExternalValue, name: string):
       () => {
         kept.values = NOTHING;
       },
-      () => runKeepers(state, receiver),
+      () => runStorageSetters(state, receiver),
     );
   }
   const around = kept.around.get(name);
@@ -117,11 +117,11 @@ function keptAt(state: InterpreterState, receiver: ExternalValue, name: string):
   return otherwise === undefined ? UNKNOWN : { kind: 'undefined', otherwise };
 }
 
-/** Whether a value is, or holds, the handle of a transaction, or may be given one later. What else is kept, an id of the request say, changes nothing. */
+/** True if a value is, contains or may later receive a transaction handle. Other values, such as a request id, are irrelevant. */
 function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
   return alternatives(value).some((each) => {
     if (each.kind === 'external')
-      return each.transaction.kind !== 'none' || (each.isUncertain && catalog.isStore(each.module)); // some caller's
+      return each.transaction.kind !== 'none' || (each.isUncertain && catalog.isStore(each.module)); // from an unknown caller
     if (each.kind === 'instance') return each.transaction.kind !== 'none';
     if (each.kind === 'map')
       return depth === 0 || valuesIn(each).some((inner) => mayHoldHandle(catalog, inner, depth + 1));
@@ -134,8 +134,8 @@ function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
   });
 }
 
-/** Runs the functions that may keep something there: those of files that import the package, or the file that makes it, and call one of its members. */
-function runKeepers(state: InterpreterState, { module, type, target }: ExternalValue): void {
+/** Runs the functions that may fill a storage: those that call a setter, in the file that creates it or one that imports that file or the package. */
+function runStorageSetters(state: InterpreterState, { module, type, target }: ExternalValue): void {
   const keeps = state.catalog.type(`${module}:${type}`)?.keeps;
   const names = new Set([...(keeps?.run ?? []), ...(keeps?.set ?? [])]);
   const maker = target?.slice(0, target.lastIndexOf(':')) ?? '';

@@ -18,7 +18,7 @@ const SHARE = 200_000;
 
 const NOTHING_KEPT: AsyncContextState['values'] = new Map();
 
-/** What the entries of one service have spent. It limits only later entries of the same service. */
+/** The steps that the entries of one service have used. It limits only later entries of that service. */
 export interface Account {
   spent: number;
   /** Entries that exhausted their budget without reaching a publish. */
@@ -41,7 +41,7 @@ function budgetOf({ inVain, spent }: Account): number {
   );
 }
 
-/** Does some work that belongs to no entry, such as to see what a module makes: with steps of its own, so that what it finds does not depend on who asks first. */
+/** Runs work that belongs to no entry, such as evaluating a module, on its own budget, so the result does not depend on the order of entries. */
 export function onItsOwn<T>(state: InterpreterState, steps: number, work: () => T): T {
   const { budget } = state;
   state.budget = steps;
@@ -52,7 +52,7 @@ export function onItsOwn<T>(state: InterpreterState, steps: number, work: () => 
   }
 }
 
-/** Does some work on a file or a function; after a stack overflow or an internal error, records it and returns the fallback. */
+/** Runs `work` as a new entry with a fresh budget. On a stack overflow or internal error, records it and returns `fallback`. */
 export function guarded<T>(state: InterpreterState, subject: string | FunctionRef, work: () => T, fallback: T): T {
   const file = typeof subject === 'string' ? subject : subject.file;
   state.account.spent += state.given - state.budget;

@@ -4,12 +4,12 @@ import { dotted, visitFile } from '../../ir/visit.js';
 import { symbolKey } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
-/** A call of a member of its own, somewhere in a file. */
+/** Returns the `isCalledAnywhere` key for `this.name(…)` in a file. */
 export function ownCall(file: string, name: string): string {
   return `${file}#this.${name}`;
 }
 
-/** A call of a member of something else with one thing made for it, somewhere in a file. */
+/** Returns the `isCalledAnywhere` key for a call such as `other.name(new Event())` in a file. */
 export function callWithOne(file: string, name: string): string {
   return `${file}#.${name}(one)`;
 }
@@ -17,8 +17,8 @@ export function callWithOne(file: string, name: string): string {
 const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>>();
 
 /**
- * Whether some file calls a static method of a type of a package, or calls it with a text: `sequelize:Sequelize.useCLS`, `mongoose:default.set('debug')`;
- * or a member of this name on anything: `.mergeObjectContext`.
+ * Whether some file calls a static method of a type of a package, optionally with a given string: `sequelize:Sequelize.useCLS`, `mongoose:default.set('debug')`;
+ * or a method of this name on any receiver: `.mergeObjectContext`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
   state.dependencies.sought.add(name.slice(name.lastIndexOf('.') + 1).replace(/\(.*/, ''));
@@ -32,7 +32,7 @@ function staticCallsOf({ program, catalog }: InterpreterState): Set<string> {
       if (expression.kind !== 'call' || expression.callee.kind !== 'member') return;
       names.add(`.${expression.callee.name}`);
       if (expression.callee.object.kind === 'this') names.add(ownCall(facts.file, expression.callee.name));
-      else if (isGivenOne(expression)) names.add(callWithOne(facts.file, expression.callee.name));
+      else if (hasOneInstanceArgument(expression)) names.add(callWithOne(facts.file, expression.callee.name));
       const object = dotted(expression.callee.object);
       const symbol = object === null ? null : program.lookup(facts.file, object);
       if (symbol?.kind !== 'external') return;
@@ -44,7 +44,7 @@ function staticCallsOf({ program, catalog }: InterpreterState): Set<string> {
   return names;
 }
 
-/** Whether a call is given just one thing, which is no class: `order.apply(new OrderPlaced())`, not `consumer.apply(Logging)`. */
-function isGivenOne({ args: [first, ...others] }: CallFact): boolean {
+/** True if the only argument looks like an instance: `order.apply(new OrderPlaced())`, not `consumer.apply(Logging)`. */
+function hasOneInstanceArgument({ args: [first, ...others] }: CallFact): boolean {
   return others.length === 0 && (first?.kind === 'new' || (first?.kind === 'name' && /^[a-z]/.test(first.name)));
 }

@@ -38,20 +38,20 @@ export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, 
   return union(...results);
 }
 
-/** Keeps what a function does that is called when the one under way is done. */
+/** Defers the effects of a call's callbacks to the end of the current function. */
 export function runAtEnd(state: InterpreterState, frame: Frame, call: Call): void {
   const listening = state.program.functionAt(frame.home.span);
   if (listening !== undefined) state.runAtEnd.add(functionKey(frame.home.file, listening.id));
-  // A response is sent when whoever was to answer has done so: `response.on('finish', tell); next();`.
+  // The response finishes after the later handlers do: `response.on('finish', tell); next();`.
   frame.atEnd.push({ kind: 'settled', until: null }, ...collect(frame, () => runCallbacks(state, frame, call, [])));
 }
 
-/** What is tried, where an argument says also what becomes of an error: `{ try: () => send(order), catch: toFailure }`. */
+/** Returns the `try` function of `{ try: () => send(order), catch: toFailure }`, or else the argument itself. */
 function triedIn(given: Value): Value {
   return (given.kind === 'object' ? given.fields.get('try') : undefined) ?? given;
 }
 
-/** Whether something is made, at the top of a module, of the functions that a call is given: `export const place = middy(async () => …)`. What the module waits for runs in place. */
+/** True for a top-level call that wraps functions: `export const place = middy(async () => …)`. False if awaited, since that runs in place. */
 export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
   return (
     frame.ref.name === MODULE &&
@@ -63,8 +63,8 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
 }
 
 /**
- * What something unknown makes, at the top of a module, of functions: `router({ create: procedure.mutation(…), close: procedure.mutation(…) })`. Each is an entry of its own; no path leads from one to the next.
- * `made`: what is known of it otherwise.
+ * Returns the result of an unknown top-level call that wraps functions: `router({ create: procedure.mutation(…), close: procedure.mutation(…) })`. Each is an entry of its own; no path leads from one to the next.
+ * `made` is the fallback result.
  */
 export function givenAtTop(state: InterpreterState, call: Call, made: Value): Value {
   handOver(state, call.args);
@@ -83,10 +83,10 @@ export function givenAtTop(state: InterpreterState, call: Call, made: Value): Va
   return alternatives(given).some(({ kind }) => HOLDS_CODE.has(kind)) ? given : { ...made, runs };
 }
 
-/** Kinds of what a function gives that has something to call. */
+/** Kinds of value that may contain something callable. */
 const HOLDS_CODE: ReadonlySet<Value['kind']> = new Set(['function', 'object', 'instance', 'class']);
 
-/** Runs a function that a library was given. A closure is part of the function it stands in. */
+/** Runs a callback passed to a library. A closure is inlined into its enclosing function. */
 export function runInPlace(
   state: InterpreterState,
   frame: Frame,
@@ -97,7 +97,7 @@ export function runInPlace(
   state.called.add(functionKey(fn.file, fn.id));
   const fact = state.program.functionFact(fn.file, fn.id);
   const isClosure = fn.scope !== null && frame.ref.name !== MODULE && homeOf(state, fn.file, fact) === frame.home;
-  // A library gives what it is made to give.
+  // Any other function is invoked with the arguments that the library passes.
   if (!isClosure) {
     let value: Value = UNKNOWN;
     const body = collect(frame, () => {
@@ -124,7 +124,7 @@ export function runInPlace(
   return summary.value;
 }
 
-/** `callbackify(save)(order, (error, saved) => …)`: a function that is given behind all parameters runs when the call is done. */
+/** Returns a callback passed beyond the declared parameters, which runs after the call: `callbackify(save)(order, (error, saved) => …)`. */
 export function leftOver(
   { args, fact }: Pick<Call, 'args' | 'fact'>,
   { parameters, body }: FunctionFact,
@@ -155,7 +155,7 @@ const LOOPS = new Set([
   'each',
 ]);
 
-/** Whether a call of this name goes over a list. */
+/** True if a method of this name iterates over an array. */
 export function isLoop(method: string): boolean {
   return LOOPS.has(method);
 }

@@ -42,21 +42,21 @@ import { collect, pushChoice } from './steps.js';
 import { withoutStandIns } from './transaction-runners.js';
 import { noteComputed, noteLeftOut } from './unresolved-calls.js';
 
-/** A call being evaluated: its parts are known, its target is one of the alternatives. */
+/** A call site with its arguments evaluated. */
 export interface Call {
   readonly fact: CallFact;
   readonly args: readonly Value[];
   readonly receiver: Expression | null;
   readonly method: string | null;
-  /** What evaluating the arguments does, where the callee runs that in a transaction. */
+  /** The effects of evaluating the arguments, if the callee runs them in a transaction. */
   readonly batch?: readonly Node[];
-  /** The field of an object that it is made on, and the classes that this may be of. */
+  /** The field that holds the receiver, and the receiver's possible classes. */
   readonly among?: Omit<NonNullable<CallNode['among']>, 'chosen'> | undefined;
-  /** The function has read or staged something before. */
+  /** True if the caller has already read or staged something. */
   readonly isTouched?: boolean;
 }
 
-/** Runs a call: receiver, arguments, then the callee in each of its alternatives. */
+/** Evaluates a call: the receiver, the arguments, then each possible callee. */
 export function evaluateCall(state: InterpreterState, frame: Frame, written: CallFact): Value {
   const named = byItsName(state, frame, written);
   if (named.length > 1) return evaluateEither(state, frame, named);
@@ -165,7 +165,7 @@ function takesBatch(state: InterpreterState, object: Value, method: string): boo
   return matcher?.style === 'callback' && matcher.batch === true;
 }
 
-/** What of a package a member call lands on that no code of the project answers. */
+/** Returns the library value that handles methods the project does not define: the receiver itself or its external base class. */
 function externalOfReceiver(state: InterpreterState, object: Value): ExternalValue | null {
   return object.kind === 'external'
     ? object
@@ -176,7 +176,7 @@ function externalOfReceiver(state: InterpreterState, object: Value): ExternalVal
         : null;
 }
 
-/** One of several calls runs. */
+/** Evaluates calls as branches, of which one runs. */
 function evaluateEither(state: InterpreterState, frame: Frame, calls: readonly CallFact[]): Value {
   const values: Value[] = [];
   pushDistinct(
@@ -190,7 +190,7 @@ function hasMethod(state: InterpreterState, frame: Frame, object: Value, method:
   return alternatives(memberValue(state, frame, object, method)).some((value) => value.kind === 'function');
 }
 
-/** Whether what looks like the continuation of a promise is an after-commit hook, or subscribes to a bus. */
+/** True if a method named like a promise continuation is really an after-commit hook or a bus subscription. */
 function isHook({ catalog }: InterpreterState, object: Value, method: string): boolean {
   if (object.kind !== 'external') return false;
   const type = `${object.module}:${object.type}`;
@@ -199,7 +199,7 @@ function isHook({ catalog }: InterpreterState, object: Value, method: string): b
   );
 }
 
-/** Adds what the alternatives of a call do: one of them runs. */
+/** Adds the effects of the possible callees as a choice, without duplicates. */
 function pushDistinct(frame: Frame, bodies: readonly (readonly Node[])[]): void {
   const distinct = bodies.filter((body, index) => bodies.findIndex((other) => sameNodes(other, body)) === index);
   if (distinct.length === 1) frame.nodes.push(...(distinct[0] as readonly Node[]));
@@ -254,7 +254,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
       ),
     );
     return {
-      value: orPromised(state, object, method, union(...values.map((v) => v.value))),
+      value: orDeclaredResult(state, object, method, union(...values.map((v) => v.value))),
       callee: { kind: 'project', functions: values.map((v) => v.ref) },
       receiver: null,
     };
@@ -290,7 +290,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
     };
   const external = externalOfReceiver(state, object);
   if (external !== null) {
-    const value = orPromised(
+    const value = orDeclaredResult(
       state,
       object,
       method,
@@ -348,14 +348,14 @@ function ownerOf(
   return isClient ? { owner: spanOf(frame.file, owner) } : {};
 }
 
-/** What a call gives, or else what the ports of the class say of it. */
-function orPromised(state: InterpreterState, object: Value, method: string, given: Value): Value {
+/** Returns `given`, or if it is unknown, the return type declared by the receiver's class, bases or interfaces. */
+function orDeclaredResult(state: InterpreterState, object: Value, method: string, given: Value): Value {
   return given.kind === 'unknown' && object.kind === 'instance'
     ? orElse(promisedResult(state, object.ref, method), given)
     : given;
 }
 
-/** Calls a function of which only its type is known. */
+/** Calls a function known only by its type, and returns its declared result. */
 function callMaker(
   state: InterpreterState,
   frame: Frame,
@@ -377,7 +377,7 @@ function isCallable(state: InterpreterState, value: Value): value is ExternalVal
   return state.catalog.type(type)?.members['()'] !== undefined || state.catalog.effect(type, '') !== undefined;
 }
 
-/** Ways to call a function that runs in a transaction. */
+/** Methods that call a transaction-wrapped function: `insertAll.immediate(rows)`. */
 const WITHIN = new Set(['default', 'deferred', 'immediate', 'exclusive']);
 
 /** `fn.call(this, a)`, `fn.apply(this, [a])`; `fn.bind(this)` is the function itself. */
@@ -402,7 +402,7 @@ export function callThrough(
   const given = call.args[1];
   const args = !isSpread
     ? call.args.slice(1)
-    : given?.kind === 'array' && !isAnything(given)
+    : given?.kind === 'array' && !isUnknownArray(given)
       ? given.items
       : given === undefined || fn.kind !== 'function'
         ? []
@@ -416,26 +416,26 @@ export function callThrough(
   };
 }
 
-/** A list of any number of things that nothing is known of. */
-function isAnything(list: Extract<Value, { kind: 'array' }>): boolean {
+/** True for an array of unknown length and contents. */
+function isUnknownArray(list: Extract<Value, { kind: 'array' }>): boolean {
   return list.items.length === 1 && list.items[0]?.kind === 'unknown';
 }
 
-/** What a module binds a function to, whoever calls it as an entry gives it: `export const handler = place.bind(null, { orders, queue })`. */
+/** Records arguments bound at top level, for when the function runs as an entry: `export const handler = place.bind(null, { orders, queue })`. */
 function noteBound({ handlers }: InterpreterState, fn: Value): void {
   if (fn.kind !== 'function' || fn.preset === undefined) return;
   const key = functionKey(fn.file, fn.id);
   if (!handlers.has(key)) handlers.set(key, fn.preset);
 }
 
-/** Calls a method that was taken off its object. The code does not show what it goes through. */
+/** Calls a library method detached from its object. The call site has no receiver expression. */
 function callMethod(
   state: InterpreterState,
   frame: Frame,
   { object, name, preset = [] }: Extract<Value, { kind: 'method' }>,
   call: Call,
 ): Value {
-  // What was given before is not written at the call.
+  // Bound arguments have no expressions at this call site.
   const given =
     preset.length === 0 ? call : { ...call, args: [...preset, ...call.args], fact: { ...call.fact, args: [] } };
   return callModel(state, frame, { kind: 'method', receiver: object }, { ...given, receiver: null, method: name });
@@ -452,7 +452,7 @@ function baseWithTransaction(
 function callValue(state: InterpreterState, frame: Frame, target: Value, call: Call): Outcome {
   if (target.kind === 'function') {
     const { value, ref } = invoke(state, frame, target, call, false);
-    // Which argument is which parameter can't be told from such a call.
+    // With bound arguments, positions at the call site do not match the parameters.
     const callee: Outcome['callee'] =
       target.preset === undefined ? { kind: 'project', functions: [ref] } : { kind: 'unknown', text: ref.name };
     return { value, callee, receiver: null };

@@ -1,3 +1,4 @@
+// Promise chains. A link is one call such as `.then(…)` or `.catch(…)`.
 import type { CallFact, Expression } from '../../ir/facts.js';
 import type { Node } from '../domain/effects.js';
 import { alternatives, UNDEFINED, union, type Value } from '../domain/values.js';
@@ -11,21 +12,21 @@ import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
 import { pushUnreadValue } from './unread-calls.js';
 
-/** What continues a promise. */
+/** Methods that continue a promise. */
 const LINKS = new Set(['then', 'catch', 'finally', 'mapErr', 'orElse']);
-/** Those whose function runs when what comes before has failed; of a promise, and of a result of neverthrow. */
-const OF_FAILURES = new Set(['catch', 'mapErr', 'orElse']);
-/** What continues one of Bluebird, which ORMs and drivers gave for long. */
-const MORE_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
+/** Links whose callback runs on failure, for promises and neverthrow results. */
+const FAILURE_LINKS = new Set(['catch', 'mapErr', 'orElse']);
+/** Bluebird's additional links. ORMs and drivers long returned its promises. */
+const BLUEBIRD_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
 
 export function isLink(method: string | null, object: Value): boolean {
   return (
     method !== null &&
-    (LINKS.has(method) || (MORE_LINKS.has(method) && !alternatives(object).some(({ kind }) => kind === 'symbol')))
+    (LINKS.has(method) || (BLUEBIRD_LINKS.has(method) && !alternatives(object).some(({ kind }) => kind === 'symbol')))
   );
 }
 
-/** `stream.subscribe({ next, error })`: who observes a stream goes on with what it gives, or when it has failed. */
+/** True for `stream.subscribe({ next, error })`, which is treated like `.then(next, error)`. */
 export function isObserver({ args: [observer, ...others] }: CallFact, method: string | null): boolean {
   return (
     method === 'subscribe' &&
@@ -35,22 +36,22 @@ export function isObserver({ args: [observer, ...others] }: CallFact, method: st
   );
 }
 
-/** What a link runs when the first is done, and when it has failed. */
+/** Returns a link's success and failure callbacks. */
 function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
   const [first] = args;
   if (method === 'subscribe' && first?.kind === 'object')
     return [first.fields.get('next') ?? first.fields.get('complete'), first.fields.get('error')];
-  return method !== null && OF_FAILURES.has(method) ? [undefined, first] : args;
+  return method !== null && FAILURE_LINKS.has(method) ? [undefined, first] : args;
 }
 
-/** What the callback of a link is given. */
-function givenBy(method: string | null, done: Value): readonly Value[] {
+/** Returns the arguments for a link's success callback. */
+function callbackArguments(method: string | null, done: Value): readonly Value[] {
   if (method === 'spread') return done.kind === 'array' ? done.items : [];
   if (method === 'then' || method === 'tap' || method === 'subscribe') return [done];
   return method === 'catch' || method === 'finally' ? [] : [UNDEFINED, done];
 }
 
-/** Adds `first.then(…)`, `.catch(…)`, `.finally(…)`: callbacks run when the first is done or has failed, and yield what the chain yields. */
+/** Adds the effects of `first.then(…)`, `.catch(…)` or `.finally(…)`, and returns the value that the chain resolves to. */
 export function runChain(
   state: InterpreterState,
   frame: Frame,
@@ -59,7 +60,7 @@ export function runChain(
 ): Value {
   const [onDone, onFailed] = callbacksOf(call);
   const done = awaitedValue(state, first.value);
-  const given = givenBy(call.method, done);
+  const given = callbackArguments(call.method, done);
   const [fulfilled, value] = runCallback(state, frame, call, onDone, given);
   const [rejected, instead] = runCallback(state, frame, call, call.method === 'finally' ? undefined : onFailed, []);
   const waited = [...settledBy(frame, call.receiver), ...first.nodes];
@@ -90,7 +91,7 @@ function runCallback(
   return [nodes, union(...results)];
 }
 
-/** Adds that somebody waits for the promises that the variables in an expression keep: `saving`, `Promise.all([saving, sending])`. */
+/** Records that promises held in variables are awaited: `saving`, `Promise.all([saving, sending])`. */
 export function pushSettled(frame: Frame, e: Expression): void {
   frame.nodes.push(...settledBy(frame, e));
 }

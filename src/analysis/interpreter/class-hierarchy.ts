@@ -18,19 +18,19 @@ export function chainOf(state: InterpreterState, ref: ClassRef, depth = 0): read
   return above?.kind === 'class' ? [...chain, ...chainOf(state, above.ref, depth + 1)] : chain;
 }
 
-/** Classes above each other that calls have made. */
+/** The most dynamically created base classes that are followed in one chain. */
 const MOST_MADE = 5;
 
 interface Heritage {
   readonly chain: readonly ClassRef[];
   readonly above: Symbol | null;
-  /** What the last of the chain extends, where only a run tells which class that is: `extends mongoose.model('Order', schema)`, or `extends Sequelize.Model` of a parameter. */
+  /** The last class's base expression, if it must be evaluated: `extends mongoose.model('Order', schema)`, or `extends Sequelize.Model` on a parameter. */
   readonly made: { readonly heir: ClassRef; readonly base: Expression } | null;
 }
 
 const knownIn = oncePerObject<Program, Map<ClassFact, Heritage>>(() => new Map());
 
-/** The class and its bases in the project, nearest first, and what the last of them extends. Where a mixin is given a class, that is above it. */
+/** Returns the class, its project bases (nearest first) and what the last one extends. A mixin's argument counts as the mixin's base. */
 function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
   const fact = program.classFact(ref);
   let heritage = knownIn(program).get(fact);
@@ -83,14 +83,14 @@ export function externalBase(state: InterpreterState, ref: ClassRef): ExternalVa
   return asEntity(state, { ...type, heir: ref }, ref);
 }
 
-/** Of a type whose heirs are entities that save themselves, the one of this class. */
+/** For an Active Record base type, sets this class as its entity. Other types are returned unchanged. */
 function asEntity(state: InterpreterState, value: ExternalValue, ref: ClassRef): ExternalValue {
   return state.catalog.type(`${value.module}:${value.type}`)?.isEntity === true
     ? { ...value, target: state.program.classFact(ref).name, entity: ref }
     : value;
 }
 
-/** A class that extends what a call has made: `const Model = mongoose.model('Order', schema); class Order extends Model`. An interface may share its name. */
+/** Returns the library type of a computed base: `const Model = mongoose.model('Order', schema); class Order extends Model`. An interface may share its name. */
 function madeBase(state: InterpreterState, ref: ClassRef, value: Value): ExternalValue | null {
   const made = alternatives(value).find(
     (one) => one.kind === 'external' || one.kind === 'symbol' || one.kind === 'class',
@@ -103,7 +103,7 @@ function madeBase(state: InterpreterState, ref: ClassRef, value: Value): Externa
   return { ...asEntity(state, base, ref), heir: ref };
 }
 
-/** What stands behind `extends`, evaluated once. */
+/** Returns the value of the `extends` expression, memoized. */
 function valueOfBase(state: InterpreterState, { heir: { file, id }, base }: NonNullable<Heritage['made']>): Value {
   const key = `${file}#extends:${base.start}`;
   const known = state.variables.get(key);
@@ -117,7 +117,7 @@ function valueOfBase(state: InterpreterState, { heir: { file, id }, base }: NonN
   return value;
 }
 
-/** The entity that the base's type argument names, also where classes between hand it up: `Orders extends Store<Order>`, `Store<T> extends Repository<T>`. */
+/** Returns the entity in the base's type argument, through generic classes too: `Orders extends Store<Order>`, `Store<T> extends Repository<T>`. */
 function entityOf(state: InterpreterState, chain: readonly ClassRef[]): string | null {
   let index = 0;
   for (const ref of chain.toReversed()) {
@@ -129,7 +129,7 @@ function entityOf(state: InterpreterState, chain: readonly ClassRef[]): string |
   return null;
 }
 
-/** What `super` is where no class of the project below it has the method: the class of a package, in the transaction of `this`. */
+/** Returns the library base class that handles `super.method()`, in the transaction of `this`. Null if a project base defines the method. */
 export function externalSuper(state: InterpreterState, frame: Frame, method: string): ExternalValue | null {
   if (frame.classRef === null) return null;
   const parent = state.program.baseOf(frame.classRef);

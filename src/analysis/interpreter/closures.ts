@@ -4,7 +4,7 @@ import type { FunctionValue, Scope, Value } from '../domain/values.js';
 import { classKey, functionKey, MODULE } from '../symbols/keys.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** The value of a function that is written in the code under way. */
+/** Returns the abstract value of a function expression, capturing the current scope. */
 export function makeFunction(state: InterpreterState, { file, self, ref, scope }: Frame, id: number): FunctionValue {
   const value: FunctionValue = {
     kind: 'function',
@@ -17,7 +17,7 @@ export function makeFunction(state: InterpreterState, { file, self, ref, scope }
   return value;
 }
 
-/** Keeps a closure until it is run: wherever it gets to, somebody may call it. Of those of one function, that which sees most. */
+/** Records a closure that has not run yet, since it may be called later. Per function, keeps the one with the most known variables. */
 export function noteMade({ program, notRun }: InterpreterState, value: FunctionValue): void {
   const fact = program.functionFact(value.file, value.id);
   const known = notRun.get(fact);
@@ -25,7 +25,7 @@ export function noteMade({ program, notRun }: InterpreterState, value: FunctionV
     notRun.set(fact, value);
 }
 
-/** Notes the closures among some values: whoever has them now may run them at any time. */
+/** Marks the closures among these values as escaped: their recipient may call them at any time. */
 export function handOver({ handedOver }: InterpreterState, given: Iterable<Value>): void {
   let scopeKeys: ScopeKeys | undefined;
   const visit = (values: Iterable<Value>, depth: number): void => {
@@ -42,7 +42,7 @@ export function handOver({ handedOver }: InterpreterState, given: Iterable<Value
   visit(given, 0);
 }
 
-/** How many of the names around a closure stand for something that is known. */
+/** Counts the variables in a closure's scopes whose values are known. */
 export function knownNames({ scope }: FunctionValue): number {
   let count = 0;
   for (let at = scope; at !== null; at = at.parent)
@@ -50,7 +50,7 @@ export function knownNames({ scope }: FunctionValue): number {
   return count;
 }
 
-/** A closure of a function that somebody has; undefined: nobody does. */
+/** Returns an escaped closure of this function, if there is one. */
 export function closureOf({ handedOver }: InterpreterState, file: string, id: number): FunctionValue | undefined {
   const known = handedOver.get(functionKey(file, id));
   if (known !== undefined) return known;

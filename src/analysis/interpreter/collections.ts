@@ -22,17 +22,17 @@ export function isEmptyList(value: Value): boolean {
   return value === NOTHING || (value.kind === 'array' && value.isWhole === true && value.items.length === 0);
 }
 
-/** What going through a value gives, one by one: of a map its pairs. */
+/** Returns what `for…of` iterates over: a map's entries, or else the value itself. */
 export function itemsOf(value: Value): Value {
   return value.kind === 'map' ? { kind: 'array', items: [pairOf(UNKNOWN, held(value))] } : value;
 }
 
-/** What `forEach` gives. */
+/** Returns what `forEach` iterates over: a map's values, or else the value itself. */
 export function valuesOf(value: Value): Value {
   return value.kind === 'map' ? { kind: 'array', items: [held(value)] } : value;
 }
 
-/** What a call on a map yields, or one that makes a list of what a list, an object or a map holds; null: the call is another. */
+/** Models methods of maps and arrays, `Array.from` and `Object.*`. Returns null for any other call. */
 export function callCollection(state: InterpreterState, object: Value, call: Call): Value | null {
   if (object.kind === 'map')
     return call.method === 'values'
@@ -83,26 +83,26 @@ export function methodNames({ fields }: Extract<Value, { kind: 'object' }>): Val
   return !fields.has(ANY_FIELD) && 2 * functions.length > fields.size ? namesAmongOthers([...fields.keys()]) : null;
 }
 
-/** A list of texts that may have others, too. Null: there are none, or too many to tell apart. */
+/** Returns an array of these strings, marked as possibly incomplete. Null if there are none or too many. */
 function namesAmongOthers(names: readonly string[]): Value | null {
   return names.length === 0 || names.length > MOST_ITEMS
     ? null
     : { kind: 'array', items: names.map((value) => ({ kind: 'string', value, varies: true })) };
 }
 
-/** Some item of a list of things. Of data, and beside what is not known, nothing can be said. */
+/** Returns the union of an array's items, or unknown if any is a primitive or unknown. */
 export function anyOf(list: Value): Value {
   return list.kind === 'array' && list.items.every(isThing) ? union(...list.items) : UNKNOWN;
 }
 
-/** Whether there is something to call in a value. */
+/** True if every alternative is an object, array or function, and so may have something to call. */
 export function isThing(value: Value): boolean {
   return alternatives(value).every(({ kind }) =>
     ['instance', 'external', 'function', 'object', 'array'].includes(kind),
   );
 }
 
-/** One list of some values, with the items of those that are lists. */
+/** Flattens values by one level into an array whose one item is their union. */
 export function flattened(values: readonly Value[]): Value {
   return {
     kind: 'array',
@@ -110,13 +110,13 @@ export function flattened(values: readonly Value[]): Value {
   };
 }
 
-/** Calls on a list that give one of its items. */
+/** Array methods that return one item. */
 const PICKS = new Set(['at', 'pop', 'shift']);
 
-/** Calls on a list that give its items, or some of them. */
+/** Array methods that return some or all of the items. */
 const COPIES = new Set(['slice', 'splice', 'concat', 'reverse', 'toReversed', 'toSorted', 'values']);
 
-/** Calls that give what they are given, or something that has its members. */
+/** Functions that return their argument, or an object with the same members. */
 const SAME = new Set([
   'Object.freeze',
   'Object.seal',
@@ -127,7 +127,7 @@ const SAME = new Set([
   'Object.setPrototypeOf',
 ]);
 
-/** What pairs make, or a map. */
+/** Models `Object.fromEntries` on an array of pairs or a map. */
 function objectOf(given: Value): Value | null {
   if (given.kind === 'map') return { kind: 'object', fields: new Map([[ANY_FIELD, held(given)]]), id: 'pairs' };
   if (given.kind !== 'array') return null;
@@ -144,10 +144,10 @@ function pairOf(key: Value, value: Value): Value {
   return { kind: 'array', items: [key, value] };
 }
 
-/** What `Object.assign` gives: its first argument, which has the members of the others from then on. */
+/** Models `Object.assign`: copies the sources' members into the first argument and returns it. */
 export function merged([given = UNKNOWN, ...sources]: readonly Value[]): Value {
   const all = sources.flatMap(alternatives);
-  // Whatever it is, it has what the others put into it.
+  // An unknown target still has the members copied into it.
   const target: Value =
     given.kind === 'unknown' && all.some(({ kind }) => kind === 'object')
       ? { kind: 'object', fields: new Map(), id: `merged:${all.map((source) => valueKey(source)).join()}` }
@@ -158,14 +158,14 @@ export function merged([given = UNKNOWN, ...sources]: readonly Value[]): Value {
         source.fields.forEach((value, name) => hang(each, name, value));
       if (each.kind === 'object' && source.kind === 'object')
         source.fields.forEach((value, name) => each.fields.set(name, overwrite(each.fields.get(name), value)));
-      // Of what is not known, any member may take the place of one that is.
+      // An unknown source may overwrite any known member.
       if (each.kind === 'object' && source.kind === 'unknown')
         each.fields.forEach((value, name) => each.fields.set(name, varying(value)));
     }
   return target;
 }
 
-/** Some members of an object: `pick(options, 'transaction')`, `pick(options, ['transaction', 'user'])`. */
+/** Models `pick(options, 'transaction')` and `pick(options, ['transaction', 'user'])`. */
 export function picked([of, ...names]: readonly Value[]): Value {
   const keys = names
     .flatMap((each) => (each.kind === 'array' ? each.items : [each]))
@@ -178,7 +178,7 @@ export function picked([of, ...names]: readonly Value[]): Value {
   };
 }
 
-/** What a value puts into the object that it is spread into: one of a package may have members of any name, `{ ...sequelize.models }`. */
+/** Returns the members that spreading a value adds. A library object may have members of any name: `{ ...sequelize.models }`. */
 export function spreadable(state: InterpreterState, value: Value): Value {
   if (value.kind === 'union') return union(...value.of.map((each) => spreadable(state, each)));
   const any = value.kind === 'external' ? state.catalog.type(`${value.module}:${value.type}`)?.anyMember : undefined;

@@ -8,7 +8,7 @@ import { moduleFrame, valueOfSymbol } from './modules.js';
 import type { Frame, InterpreterState } from './state.js';
 import { runSteps } from './steps.js';
 
-/** What a module exports under a name that is made at run time: `names.forEach((name) => { exports[name] = require(`./${name}`); })`. */
+/** Resolves an export with a computed name: `names.forEach((name) => { exports[name] = require(`./${name}`); })`. */
 export function exportedLater(state: InterpreterState, file: string, name: string): Value {
   const looked = exportKey(file, '');
   if (!state.variables.has(looked)) {
@@ -22,12 +22,12 @@ export function exportedLater(state: InterpreterState, file: string, name: strin
   );
 }
 
-/** Key of what a module exports under a name made at run time. */
+/** Returns the key of a computed export in `state.assigned`. */
 export function exportKey(file: string, name: string): string {
   return `${file}#exports[${name}]`;
 }
 
-/** What `exports` and `module.exports` stand for. */
+/** Returns the value of `exports` and `module.exports` in a file. */
 export function ownExports(state: InterpreterState, file: string): Value {
   const whole = state.program.exportOf(file, '*default');
   return whole === null ? { kind: 'namespace', file } : valueOfSymbol(state, whole);
@@ -35,7 +35,7 @@ export function ownExports(state: InterpreterState, file: string): Value {
 
 const exported = new WeakMap<FileFacts, ReadonlySet<number>>();
 
-/** What `this` is in a function: of one that is put on the exports, `exports.close = function () { this.tell(); }`, `module.exports = { close() { this.tell(); } }`, these. */
+/** Returns a function's `this`. It is the exports object in `exports.close = function () {…}` and `module.exports = { close() {…} }`. */
 export function selfOf(state: InterpreterState, { file, id, self }: FunctionValue): Value {
   if (self.kind !== 'unknown') return self;
   const facts = state.program.facts(file);
@@ -57,11 +57,11 @@ function methodsExported({ functions }: FileFacts, step: Step): readonly number[
       );
 }
 
-/** What a module exports beside the whole, asked for by the name of that: `routes.tell()` of `module.exports = router; module.exports.tell = …`. Null: it is no such member. */
+/** Resolves `routes.tell` where the imported module has `module.exports = router; module.exports.tell = …`. Null for other expressions. */
 export function besideWhole(state: InterpreterState, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'member' || e.object.kind !== 'name') return null;
   const { program } = state;
-  const module = wholesIn(program.facts(frame.file)).get(e.object.name);
+  const module = moduleImportsIn(program.facts(frame.file)).get(e.object.name);
   const whole = module === undefined || isLocal(frame, e.object.name) ? null : program.moduleOf(frame.file, module);
   if (whole === null || !('file' in whole) || whole.kind === 'namespace') return null;
   const isBeside = program
@@ -70,8 +70,8 @@ export function besideWhole(state: InterpreterState, frame: Frame, e: Expression
   return isBeside ? valueOfSymbol(state, program.exportOf(whole.file, e.name)) : null;
 }
 
-/** Names that stand for all of a module, and which that is. */
-const wholesIn = oncePerObject(
+/** Maps the local names of default and namespace imports to their modules. */
+const moduleImportsIn = oncePerObject(
   (facts: FileFacts): ReadonlyMap<string, string> =>
     new Map(
       facts.imports.flatMap(({ local, module, name }) => (name === '*' || name === 'default' ? [[local, module]] : [])),

@@ -12,7 +12,7 @@ import { homeOf, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
-/** A decorator of a package, and what it is given. */
+/** A library decorator and its arguments. */
 interface Part {
   readonly name: string;
   readonly args: readonly Value[];
@@ -20,7 +20,7 @@ interface Part {
 
 const knownIn = oncePerObject<InterpreterState, Map<DecoratorFact, Value>>(() => new Map());
 
-/** What a decorator of the project is, or what its call gives: a function that is called with what it decorates, or what a package has made of its arguments. */
+/** Evaluates a project decorator, calling it if it is a factory. Returns the decorator function, or a library's composed decorator. */
 export function composedOf(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
   let value = knownIn(state).get(decorator);
   if (value === undefined) {
@@ -44,7 +44,7 @@ function find(state: InterpreterState, file: string, decorator: DecoratorFact): 
   }).value;
 }
 
-/** What is declared under a name in the project, or is a static of a class: `Tx.required`. Of a package: nothing. */
+/** Resolves a project name or static member, such as `Tx.required`. Unknown for a library's. */
 function namedValue(state: InterpreterState, file: string, name: string): Value {
   const symbol = state.program.lookup(file, name);
   const dot = name.lastIndexOf('.');
@@ -54,7 +54,7 @@ function namedValue(state: InterpreterState, file: string, name: string): Value 
   return symbol === null || symbol.kind === 'external' ? UNKNOWN : valueOfSymbol(state, symbol);
 }
 
-/** The decorators of packages that a decorator is, or is composed of: each by its name, with what it is given. */
+/** Returns the library decorators that a decorator is or is composed of, with their arguments. */
 export function decoratorsIn(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Part[] {
   const symbol = state.program.lookup(file, decorator.name);
   if (symbol?.kind !== 'external') return parts(state, composedOf(state, file, decorator));
@@ -84,7 +84,7 @@ function parts(state: InterpreterState, value: Value): readonly Part[] {
 
 const appliedIn = oncePerObject<InterpreterState, Map<FunctionFact, readonly Part[]>>(() => new Map());
 
-/** What a decorator of the project puts on what it is called with: `(target, key, descriptor) => UseInterceptors(Audit)(target, key, descriptor)`. */
+/** Returns the library decorators that a project decorator applies: `(target, key, descriptor) => UseInterceptors(Audit)(target, key, descriptor)`. */
 function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readonly Part[] {
   const fact = state.program.functionFact(file, id);
   const found = appliedIn(state).get(fact);

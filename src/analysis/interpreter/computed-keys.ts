@@ -14,7 +14,7 @@ const indexes = new WeakMap<
   ReadonlyMap<string, readonly { readonly file: string; readonly fact: FunctionFact }[]>
 >();
 
-/** What a constant of a module stands for as the key of a member: `context[MANAGER] = manager`. Null: the key is no such constant. */
+/** Returns the member name for a module constant used as a key: `context[MANAGER] = manager`. Null for other keys. */
 export function constantKey(
   { program }: InterpreterState,
   { file }: Pick<Frame, 'file'>,
@@ -24,7 +24,7 @@ export function constantKey(
   return symbol?.kind === 'variable' ? `[${symbolKey(symbol)}]` : null;
 }
 
-/** What functions, wherever they are, put on instances of a class under a constant. They are run to see. */
+/** Returns the value of `instance[KEY]`, by running every function that assigns under that constant. */
 export function keyedMember(state: InterpreterState, frame: Frame, ref: ClassRef, index: Expression): Value {
   const key = constantKey(state, frame, index);
   if (key === null) return UNKNOWN;

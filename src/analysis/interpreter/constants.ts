@@ -1,3 +1,4 @@
+// Propagates constant arguments into the callee, to decide its branches per calling context.
 import type { Expression, Step } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import { plain, UNKNOWN, type Scope, type Value } from '../domain/values.js';
@@ -8,7 +9,7 @@ import { decidedTest, optionAt } from './options.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
 
-/** An argument as a function gets it: a text that is written at the call, or a member of an enumeration, is that in the whole run of the callee. */
+/** Marks a literal or enum argument as constant for this run of the callee. */
 export function asWritten(state: InterpreterState, frame: Frame, arg: Expression, value: Value): Value {
   if (arg.kind === 'boolean') return { kind: 'boolean', value: arg.value };
   if (value.kind !== 'string') return value;
@@ -22,17 +23,17 @@ function isEnumMember(state: InterpreterState, { file }: Frame, e: Expression): 
   return name !== null && state.program.lookup(file, name)?.kind === 'enum';
 }
 
-/** What a parameter is in this run that the call itself says; null: it may be something else. */
+/** Returns the argument bound to a parameter. Null if `e` is not a parameter, or may be reassigned. */
 export function givenAs(state: InterpreterState, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'name' || !isParameter(frame.scope, e.name)) return null;
-  // Only the function around can give a parameter another value.
+  // Only an enclosing function can reassign the parameter.
   const { start } = frame.ref.span;
   if (assignersOf(state.program.facts(frame.file), e.name).some((fact) => fact.start <= start && start < fact.end))
     return null;
   return nameValue(state, frame, e.name);
 }
 
-/** The text that a parameter is in this run, or the tag of the object that it is, `event.type`; null: it may be another. */
+/** Returns the constant string in a parameter or in its tag field, `event.type`. Null if it may vary. */
 function constantOf(state: InterpreterState, frame: Frame, e: Expression): string | null {
   if (e.kind === 'member' && EVENT_TYPE_FIELD.test(e.name)) {
     const event = givenAs(state, frame, e.object);
@@ -45,7 +46,7 @@ function constantOf(state: InterpreterState, frame: Frame, e: Expression): strin
   return value?.kind === 'string' && value.isLiteral === true ? value.value : null;
 }
 
-/** What a test comes to whose parts are known, `notify && !silent`; null: either. */
+/** Evaluates `!`, `&&` and `||` over the operands that `partIs` decides: `notify && !silent`. Null if undecided. */
 function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | null): boolean | null {
   if (test.kind === 'other' && test.operator === '!') {
     const part = outcomeOf(test.parts[0] as Expression, partIs);
@@ -57,7 +58,7 @@ function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | nul
   return parts.includes(decisive) ? decisive : parts.includes(null) ? null : !decisive;
 }
 
-/** Whether a flag is set in this run, `notify`, `notify && !silent`, `options.notify !== false`; null: either. */
+/** Evaluates a test of flags in this context: `notify`, `notify && !silent`, `options.notify !== false`. Null if undecided. */
 export function flagOf(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => {
     if (
@@ -74,13 +75,13 @@ export function flagOf(state: InterpreterState, frame: Frame, test: Expression):
   });
 }
 
-/** Whether a name is that of a parameter, of the function itself or of one around it. */
+/** True if a name is a parameter of this function or of an enclosing one. */
 export function isParameter(scope: Scope, name: string): boolean {
   if (scope.parameters.has(name)) return true;
   return !scope.names.has(name) && scope.parent !== null && isParameter(scope.parent, name);
 }
 
-/** What comparing a parameter with texts comes to in this run, `name === 'orders' || name === 'returns'`; null: either. */
+/** Evaluates a comparison of a parameter with strings: `name === 'orders' || name === 'returns'`. Null if undecided. */
 export function comparedConstant(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? compared(state, frame, part));
 }
@@ -88,15 +89,15 @@ export function comparedConstant(state: InterpreterState, frame: Frame, test: Ex
 function compared(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   if (test.kind !== 'other' || test.operator === undefined || !/^[!=]==?$/.test(test.operator)) return null;
   const [left, right] = test.parts as [Expression, Expression];
-  if (asksForTests(left, right) || asksForTests(right, left)) return test.operator.startsWith('!');
+  if (isTestEnvCheck(left, right) || isTestEnvCheck(right, left)) return test.operator.startsWith('!');
   const constant = constantOf(state, frame, left) ?? constantOf(state, frame, right);
   if (constant === null) return null;
   const other = textOf(state, frame, constantOf(state, frame, left) === null ? left : right);
   return other === null ? null : (other === constant) === test.operator.startsWith('=');
 }
 
-/** `process.env.NODE_ENV === 'test'`: what runs only under tests is no part of a service. */
-function asksForTests(asked: Expression, text: Expression): boolean {
+/** True for the operands of `process.env.NODE_ENV === 'test'`. Test-only code is not part of the service. */
+function isTestEnvCheck(asked: Expression, text: Expression): boolean {
   return (
     text.kind === 'string' &&
     text.value === 'test' &&
@@ -105,7 +106,7 @@ function asksForTests(asked: Expression, text: Expression): boolean {
   );
 }
 
-/** The case that a switch over a parameter takes in this run; undefined: any, null: none. */
+/** Returns the index of the case that a switch on a parameter takes. Undefined if unknown, null if none matches. */
 export function chosenCase(
   state: InterpreterState,
   frame: Frame,
@@ -120,7 +121,7 @@ export function chosenCase(
   return labels.includes(null) ? labels.indexOf(null) : null;
 }
 
-/** A text that is written there, or that a member of an enumeration stands for. */
+/** Returns the value of a string literal or enum member, or null. */
 function textOf(state: InterpreterState, frame: Frame, e: Expression): string | null {
   if (e.kind === 'string') return e.value;
   if (!isEnumMember(state, frame, e)) return null;

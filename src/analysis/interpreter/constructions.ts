@@ -23,14 +23,14 @@ interface Made {
   readonly args: readonly Value[];
 }
 
-/** Adds what making an instance of a class does: the initial values of its fields, and its constructor. */
+/** Adds the effects of `new`: the field initializers and the constructor. */
 export function pushConstruction(
   state: InterpreterState,
   frame: Frame,
   made: Made,
   at: Extract<Expression, { kind: 'new' }>,
 ): void {
-  if (mayAct(state, made.ref))
+  if (mayHaveEffects(state, made.ref))
     push(state, frame, made, {
       ...at,
       kind: 'call',
@@ -42,7 +42,7 @@ export function pushConstruction(
     });
 }
 
-/** What a constructor returns in place of the object that was made, `constructor(db) { return db.model('Order'); }`. Null: nothing, or nothing that is known. */
+/** Returns the value that a constructor returns instead of `this`: `constructor(db) { return db.model('Order'); }`. Null if none or unknown. */
 export function givenByConstructor(
   state: InterpreterState,
   { home }: Frame,
@@ -64,7 +64,7 @@ export function givenByConstructor(
   return value.kind === 'unknown' || value.kind === 'undefined' ? null : value;
 }
 
-/** An object that is made just now: its lists are empty, whatever others have put into those of its class. */
+/** Returns a fresh instance. Its array fields start empty, whatever was added to those of other instances. */
 export function newInstance(state: InterpreterState, ref: ClassRef): InstanceValue {
   const lists = chainOf(state, ref).flatMap((each) =>
     state.program
@@ -75,12 +75,12 @@ export function newInstance(state: InterpreterState, ref: ClassRef): InstanceVal
   return lists.length === 0 ? instanceOf(ref) : { ...instanceOf(ref), hasOwnLists: true };
 }
 
-/** Adds what `super(…)` does: the constructor of the base, then the initial values of the fields of the class itself. */
+/** Adds the effects of `super(…)`: the base constructor, then this class's field initializers. */
 export function pushSuper(state: InterpreterState, frame: Frame, call: Call): void {
   const { classRef: ref, self } = frame;
   if (ref === null) return;
   const base = state.program.baseOf(ref);
-  if (base?.kind === 'class' && mayAct(state, base))
+  if (base?.kind === 'class' && mayHaveEffects(state, base))
     push(state, frame, { ref: base, self, args: call.args }, call.fact);
   frame.nodes.push(...initialised(state, ref, self));
 }
@@ -88,7 +88,7 @@ export function pushSuper(state: InterpreterState, frame: Frame, call: Call): vo
 function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact): void {
   const body = constructed(state, frame.home, made);
   if (kindsIn(body) === NO_KINDS) return;
-  const callee = makerOf(state, made.ref);
+  const callee = constructorRef(state, made.ref);
   pushCall(
     frame,
     fact,
@@ -109,7 +109,7 @@ function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact)
 }
 
 /** The constructor of a class, or the class where it has none. */
-function makerOf(state: InterpreterState, { file, id }: ClassRef): FunctionRef {
+function constructorRef(state: InterpreterState, { file, id }: ClassRef): FunctionRef {
   const { constructorId, name, line, start, end } = state.program.classFact({ file, id });
   if (constructorId !== null) return functionRef(state, file, state.program.functionFact(file, constructorId));
   return { file, line, span: { file, start, end }, className: name, name: `${name ?? '(anonymous)'}.constructor` };
@@ -137,24 +137,24 @@ function constructed(state: InterpreterState, home: FunctionRef, { ref, self, ar
   return [...before, ...own, ...body];
 }
 
-/** What the initial values of the fields of a class do. */
+/** Returns the effects of a class's field initializers, memoized. */
 function initialised(state: InterpreterState, ref: ClassRef, self: Value): readonly Node[] {
   const key = `fields:${classKey(ref)}`;
   const known = state.summaries.get(key);
   if (known !== undefined) return known.nodes;
-  const maker = makerOf(state, ref);
+  const maker = constructorRef(state, ref);
   const frame: Frame = { ...moduleFrame(state, ref.file), ref: maker, home: maker, classRef: ref, self };
   state.summaries.set(key, { nodes: [], value: self, reads: false }); // a cycle ends here
   for (const { isStatic, value } of state.program.classFact(ref).fields)
-    if (!isStatic && value !== null && acts(value)) evaluate(state, frame, value);
+    if (!isStatic && value !== null && containsCall(value)) evaluate(state, frame, value);
   state.summaries.set(key, { nodes: frame.nodes, value: self, reads: false });
   return frame.nodes;
 }
 
 const acting = new WeakMap<Program, Map<string, boolean>>();
 
-/** Whether making an instance of a class may do more than keep what it is given. */
-function mayAct(state: InterpreterState, ref: ClassRef): boolean {
+/** True if the constructors or field initializers contain a call or `new`, and so may have effects. */
+function mayHaveEffects(state: InterpreterState, ref: ClassRef): boolean {
   const known = getOrMake(acting, state.program, () => new Map<string, boolean>());
   const key = classKey(ref);
   return getOrMake(known, key, () =>
@@ -165,20 +165,20 @@ function mayAct(state: InterpreterState, ref: ClassRef): boolean {
 }
 
 function classActs({ constructorId, fields }: ClassFact, functionOf: (id: number) => FunctionFact): boolean {
-  if (fields.some(({ isStatic, value }) => !isStatic && value !== null && acts(value))) return true;
+  if (fields.some(({ isStatic, value }) => !isStatic && value !== null && containsCall(value))) return true;
   if (constructorId === null) return false;
   const { body, parameters } = functionOf(constructorId);
-  let result = parameters.some(({ defaultValue }) => defaultValue !== null && acts(defaultValue));
+  let result = parameters.some(({ defaultValue }) => defaultValue !== null && containsCall(defaultValue));
   visitSteps(body, (e) => {
-    result ||= isAct(e) && !(e.kind === 'call' && e.callee.kind === 'super');
+    result ||= isCallOrNew(e) && !(e.kind === 'call' && e.callee.kind === 'super');
   });
   return result;
 }
 
-function acts(expression: Expression): boolean {
-  return hasPart(expression, isAct);
+function containsCall(expression: Expression): boolean {
+  return hasPart(expression, isCallOrNew);
 }
 
-function isAct({ kind }: Expression): boolean {
+function isCallOrNew({ kind }: Expression): boolean {
   return kind === 'call' || kind === 'new';
 }

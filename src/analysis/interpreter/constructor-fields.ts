@@ -22,7 +22,7 @@ import { moduleFrame } from './modules.js';
 import { bind } from './parameters.js';
 import { functionRef, homeOf, type Frame, type InterpreterState } from './state.js';
 
-/** What a constructor puts into a field, in the objects of a class below it too. */
+/** Returns the value that a constructor assigns to a field, for instances of `heir`. */
 export function constructorField(state: InterpreterState, ref: ClassRef, name: string, heir = ref): Value {
   const { constructorId } = state.program.classFact(ref);
   if (constructorId === null) return UNKNOWN;
@@ -60,7 +60,7 @@ export function constructorField(state: InterpreterState, ref: ClassRef, name: s
   return UNKNOWN;
 }
 
-/** The names that an expression of a constructor takes, also in closures, and the variables among them that are declared before: `const self = this`. */
+/** Returns the names that an expression uses, closures included, and the earlier declarations that it needs: `const self = this`. */
 function usedBy(
   program: Program,
   file: string,
@@ -84,7 +84,7 @@ function usedBy(
 
 type Declared = Extract<Step, { kind: 'declare' }>;
 
-/** What a statement puts on `this` under a name, or what it puts on it as a whole: `Object.assign(this, services)`. */
+/** Returns the source of `this.name = value`, or of `Object.assign(this, services)` with `isWhole` set. */
 function putOnThis(e: Expression, name: string): { readonly value: Expression; readonly isWhole: boolean } | null {
   if (e.kind === 'assign')
     return e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === name
@@ -101,7 +101,7 @@ function putOnThis(e: Expression, name: string): { readonly value: Expression; r
   return { value: e.args[1], isWhole: true };
 }
 
-/** What a parameter of a constructor holds: injected, or else given where the class is made. */
+/** Returns the value of a constructor parameter: the injected one, or else the arguments at allocation sites. */
 export function constructorParameter(state: InterpreterState, ref: ClassRef, index: number, heir = ref): Value {
   const { constructorId } = state.program.classFact(ref);
   const parameter =
@@ -123,9 +123,9 @@ export function constructorParameter(state: InterpreterState, ref: ClassRef, ind
   )
     return { ...injected, target: targetOf(injected, givenAnywhere()) };
   if (injected.kind !== 'unknown' && injected.kind !== 'maker')
-    return completed(state, chosenAmong(injected, givenAnywhere), givenAnywhere);
+    return completed(state, narrowToPassed(injected, givenAnywhere), givenAnywhere);
   const anywhere = givenAnywhere();
-  // Of a function, the code says more than its type.
+  // For a function, the actual argument is more precise than the declared type.
   const given = injected.kind === 'maker' && !isTold(anywhere) ? injected : orElse(anywhere, injected);
   if (parameter.defaultValue === null || (isTold(given) && !isLeftOut(state, ref, index))) return given;
   const byDefault = inFile(ref.file, parameter.defaultValue);
@@ -134,7 +134,7 @@ export function constructorParameter(state: InterpreterState, ref: ClassRef, ind
     : orElse(isHandedIn(state, ref, index) ? varying(byDefault) : byDefault, given);
 }
 
-/** The table of a store whose type leaves it open, `Model<Entity>`, where all that the class is given are stores of that one: `super(orders)`. */
+/** Returns the table of a generic store, `Model<Entity>`, if all arguments passed for it have the same one: `super(orders)`. */
 function targetOf({ module, type }: ExternalValue, given: Value): string | null {
   const targets = new Set(
     alternatives(given).map((each) =>
@@ -145,7 +145,7 @@ function targetOf({ module, type }: ExternalValue, given: Value): string | null 
   return targets.size === 1 ? only : null;
 }
 
-/** An object whose type tells some of its members, with what the others are given where the class is made: `constructor(parts: Parts)`. A client of a package may be all that a type of the project's own asks for. */
+/** Fills the unknown members of a declared type from the actual arguments: `constructor(parts: Parts)`. A library client passed for it replaces the type. */
 export function completed(state: InterpreterState, declared: Value, given: () => Value): Value {
   if (declared.kind === 'array' && declared.items.every(({ kind }) => kind === 'unknown' || kind === 'maker'))
     return functionsAmong(given()) ?? declared;
@@ -165,7 +165,7 @@ export function completed(state: InterpreterState, declared: Value, given: () =>
   return { ...declared, fields };
 }
 
-/** The functions in the lists that a class is made with, `new Bus([audit, forward])`; null: there are none. */
+/** Returns the functions in array arguments, `new Bus([audit, forward])`, or null if there are none. */
 function functionsAmong(lists: Value): Value | null {
   const items = alternatives(lists)
     .flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : []))
@@ -173,8 +173,8 @@ function functionsAmong(lists: Value): Value | null {
   return items.length === 0 ? null : { kind: 'array', items };
 }
 
-/** Of several implementations that a type allows, those that the class is made with: `new PlaceOrder(new StoredEvents(db))`. */
-function chosenAmong(allowed: Value, given: () => Value): Value {
+/** Narrows a type's implementations to those passed to the constructor: `new PlaceOrder(new StoredEvents(db))`. */
+function narrowToPassed(allowed: Value, given: () => Value): Value {
   const all = alternatives(allowed);
   if (all.length < 2 || !all.every((each) => each.kind === 'instance' && each.isGuess)) return allowed;
   const chosen = given();

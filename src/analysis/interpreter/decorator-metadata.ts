@@ -19,7 +19,7 @@ import { chainOf } from './class-hierarchy.js';
 import { decoratorsIn } from './composed-decorators.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** What an interceptor is told of the handler that it is around: the handler and its class, each with its decorators. */
+/** Returns what an interceptor's context exposes: the handler and its class, each with its decorators. */
 export function toldOfHandler(
   state: InterpreterState,
   { file, self }: FunctionValue,
@@ -41,7 +41,7 @@ export function toldOfHandler(
   ]);
 }
 
-/** What a call gives that asks for the handler, `context.getHandler()`, or for what its decorators have put there; null: it asks for something else, or it isn't known what. */
+/** Models `context.getHandler()` and reads of decorator metadata. Null for other calls, or if the result is unknown. */
 export function askedOfHandler(
   state: InterpreterState,
   frame: Frame,
@@ -55,7 +55,7 @@ export function askedOfHandler(
   return asking === undefined ? null : underKey(state, frame, asking, call);
 }
 
-/** What is there under the key in the first argument, on what the second one is: nothing, where no decorator of that says anything of the key. */
+/** Looks up the metadata key (first argument) on the targets (second). Returns `NOTHING` if no decorator can set it, null if undecided. */
 export function underKey(state: InterpreterState, frame: Frame, asking: Asking, { args, fact }: Call): Value | null {
   const { program } = state;
   const key = keyOf(program, frame, fact.args[0], args[0]);
@@ -70,7 +70,7 @@ export function underKey(state: InterpreterState, frame: Frame, asking: Asking, 
   return first === undefined ? NOTHING : first.kind === 'decorated' && isSet(state, first, key) ? THERE : null;
 }
 
-/** Whether one of the decorators says `true` under a key: `@Silent()`. */
+/** True if one of the decorators sets the key to `true`: `@Silent()`. */
 function isSet(state: InterpreterState, { by }: Extract<Value, { kind: 'decorated' }>, key: string): boolean {
   return by
     .flatMap(({ file, decorator }) => decoratorsIn(state, file, decorator))
@@ -84,7 +84,7 @@ function isSet(state: InterpreterState, { by }: Extract<Value, { kind: 'decorate
     );
 }
 
-/** The key that is asked for; null: it can't be told, or a package has made it, whose decorators may put it there. */
+/** Returns the metadata key. Null if it is unknown, or comes from a library whose decorators may set it. */
 function keyOf(
   program: Program,
   { file, scope }: Frame,

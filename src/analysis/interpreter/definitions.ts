@@ -1,3 +1,4 @@
+// Traces a local variable back to its initializer, or to the parameter that it comes from.
 import type { MessageExpression } from '../../core/finding.js';
 import type { CallFact, Expression, Step } from '../../ir/facts.js';
 import { dotted, stepsBelow, visitExpression } from '../../ir/visit.js';
@@ -56,7 +57,7 @@ function unwrapName(scope: Scope, e: Expression, depth: number): Expression {
   return e.kind === 'cast' ? unwrap(scope, e.of, depth + 1).expression : e;
 }
 
-/** What a name in scope was declared as; null when it was not, or is a parameter. */
+/** Returns a variable's initializer; null if it has none or is a parameter. */
 export function definitionOf(scope: Scope, name: string): Expression | null {
   for (let current: Scope | null = scope; current !== null; current = current.parent) {
     const found = current.definitions.get(name);
@@ -66,7 +67,7 @@ export function definitionOf(scope: Scope, name: string): Expression | null {
   return null;
 }
 
-/** The parameter of the enclosing function that an expression is made from; null when it is none, or several. */
+/** Returns the index of the parameter that an expression derives from; null if there is none, or several. */
 export function parameterBehind(scope: Scope, e: Expression, depth = 0): number | null {
   const found = new Set<number>();
   visitExpression(e, (part) => {
@@ -132,7 +133,7 @@ function functionNamed(program: Program, file: string, name: string): { file: st
   return symbol?.kind === 'variable' && value?.kind === 'function' ? { file: symbol.file, id: value.id } : null;
 }
 
-/** Everything that some path returns; what is declared on the way is put into the scope. */
+/** Returns the expressions of all `return` statements, and adds the declarations that it passes to `scope`. */
 function returnedBy(steps: readonly Step[], scope: Scope): (Expression | null)[] {
   return steps.flatMap((step) => {
     if (step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null)
@@ -151,7 +152,7 @@ function parameterOfName(scope: Scope, name: string, depth: number): number | nu
   return null;
 }
 
-/** Value of the parameter behind a message expression. */
+/** Returns the value of the enclosing function's parameter at `index`. */
 export function parameterValue(scope: Scope, index: number | null): Value | null {
   if (index === null) return null;
   for (let current: Scope | null = scope; current !== null; current = current.parent) {
@@ -162,7 +163,7 @@ export function parameterValue(scope: Scope, index: number | null): Value | null
   return null;
 }
 
-/** Whether code stands in a `catch`, closures there included. */
+/** True inside a `catch` block, including its closures. */
 export function isCaught(scope: Scope): boolean {
   return scope.isCaught === true || (scope.parent !== null && isCaught(scope.parent));
 }

@@ -1,3 +1,4 @@
+// Lazy computations, as in the Effect library: an argument describes work that the callee runs.
 import type { CallFact, Expression } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import { hasKind, kindsIn, type Node } from '../domain/effects.js';
@@ -5,15 +6,15 @@ import { TRANSACTION_METHOD } from '../heuristics/databases.js';
 import { spanOf } from '../symbols/keys.js';
 import { transactionAt, type Frame, type InterpreterState } from './state.js';
 
-/** Where the nodes of a call begin, and those of its arguments, which are in front. */
+/** Start indexes in `frame.nodes` of the arguments' effects, and of the call's own, which follow. */
 interface Places {
   readonly args: number;
   readonly call: number;
 }
 
 /**
- * `client.transaction(Effect.gen(function* () { … }))`: what an argument describes is done by whoever is given it, in the transaction that the call opens. Puts
- * the nodes of the arguments in there.
+ * `client.transaction(Effect.gen(function* () { … }))`: the callee runs the lazy argument,
+ * so this moves the effects of the arguments into the transaction that the call opens.
  */
 export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFact, { args, call }: Places): void {
   const { nodes } = frame;

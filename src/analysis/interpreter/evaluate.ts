@@ -47,7 +47,7 @@ import { lateClass, withOtherTexts } from './php-members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { filledByType, typeValue } from './typing.js';
 
-/** What an expression yields; its effects are added to the frame in the order in which they happen. */
+/** Returns the abstract value of an expression, and appends its effects to the frame in execution order. */
 export function evaluate(state: InterpreterState, frame: Frame, e: Expression): Value {
   switch (e.kind) {
     case 'name':
@@ -107,19 +107,19 @@ export function evaluate(state: InterpreterState, frame: Frame, e: Expression): 
     case 'other': {
       const parts = e.parts.map((part) => evaluate(state, frame, part));
       if (e.operator === ',') return parts.at(-1) ?? UNKNOWN;
-      if (parts[0] === NOTHING || parts[0] === THERE) return answerTo(e.operator, parts[0] === THERE);
+      if (parts[0] === NOTHING || parts[0] === THERE) return presenceTestValue(e.operator, parts[0] === THERE);
       return e.operator === '+' && parts.length > 1 ? statementOf(parts) : UNKNOWN;
     }
   }
 }
 
-/** What a test comes to that asks for something of which it is certain whether it is there: `!audit`, `audit === undefined`. */
-function answerTo(operator: string | undefined, isThere: boolean): Value {
+/** Evaluates `!audit` or `audit === undefined` for an operand known to be present or absent. */
+function presenceTestValue(operator: string | undefined, isThere: boolean): Value {
   const sense = SENSES.get(operator ?? '');
   return sense === undefined ? UNKNOWN : sense === isThere ? THERE : NOTHING;
 }
 
-/** What an item of a list stands for: of one that is spread, its own. */
+/** Returns the items that an array element contributes: itself, or its contents if it is spread. */
 function itemsIn({ kind }: Expression, value: Value): readonly Value[] {
   return kind !== 'spread'
     ? [value]
@@ -128,7 +128,7 @@ function itemsIn({ kind }: Expression, value: Value): readonly Value[] {
         .slice(0, MOST_ITEMS);
 }
 
-/** A name: a local, then the module, then nothing. */
+/** Resolves a name: local scopes first, then the module, then globals. */
 export function nameValue(state: InterpreterState, frame: Frame, name: string): Value {
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const value = scope.names.get(name);
@@ -152,14 +152,14 @@ export function nameValue(state: InterpreterState, frame: Frame, name: string): 
     : value;
 }
 
-/** The value, or, where it isn't known, what a library puts into a variable of every file, or hands to functions under this name. */
+/** Returns the value or, if it is unknown, the global or conventional parameter that an adapter declares under this name. */
 function orOfLibrary({ catalog }: InterpreterState, name: string, value: Value): Value {
   const told = isKnown(value) && value.kind !== 'undefined' ? undefined : catalog.variable(name);
   if (told === undefined) return value;
   return told.endsWith(':*') ? { kind: 'symbol', module: told.slice(0, -':*'.length), name: '*' } : externalOf(told);
 }
 
-/** `arguments` of the function around that is no arrow. */
+/** Returns `arguments` of the nearest enclosing non-arrow function. */
 function givenArguments({ scope }: Frame): Value {
   for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)
     if (current.given !== undefined) return { kind: 'array', items: [...current.given] };
@@ -185,7 +185,7 @@ function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expr
   return reading(frame, e, () => mapAlternatives(object, read));
 }
 
-/** What reading a member yields; where an accessor gives it, that is called there. */
+/** Runs `read` with `at` as the current access site, so that a getter's call is recorded there. */
 export function reading<T>(frame: Frame, at: Range, read: () => T): T {
   const outer = frame.at;
   frame.at = at;
@@ -245,7 +245,7 @@ function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
     : { ...client, extra: new Map([...(client.extra ?? []), ...ownMembers(state, fields)]) };
 }
 
-/** Whether it is a client, or works in a transaction: data that is spread behind it has no other one, `{ manager, ...input }`. */
+/** True for a client or a value bound to a transaction. A later spread is assumed not to overwrite it: `{ manager, ...input }`. */
 function isHandle(value: Value): boolean {
   return alternatives(value).some(
     (each) =>
@@ -258,7 +258,7 @@ function isOneOfObjects(value: Value): boolean {
   return alternatives(value).every(({ kind }) => kind === 'object');
 }
 
-/** What the fields of one of several objects may be; what one of them doesn't have is as it was before. */
+/** Merges the fields of alternative spread objects. Where one lacks a field, the earlier value is used. */
 function fieldsOfAny(objects: readonly Value[], before: ReadonlyMap<string, Value>): ReadonlyMap<string, Value> {
   const all = objects.flatMap((each) => (each.kind === 'object' ? [each.fields] : []));
   const [only] = all;
@@ -269,7 +269,7 @@ function fieldsOfAny(objects: readonly Value[], before: ReadonlyMap<string, Valu
   );
 }
 
-/** What is put beside the members of a client, `{ ...db, pool }`. What gets a member of that anew, `get insert() {…}`, gives the same. */
+/** Returns the fields added to a spread client, `{ ...db, pool }`. Getters, `get insert() {…}`, are assumed to forward to it and are skipped. */
 function ownMembers(
   state: InterpreterState,
   fields: ReadonlyMap<string, Value>,
@@ -279,7 +279,7 @@ function ownMembers(
   );
 }
 
-/** A function that an object literal has: `this` in it is the object. */
+/** Binds `this` in a method of an object literal to the object. */
 function ownMethod(state: InterpreterState, value: Value, object: Value): Value {
   const method = value.kind === 'function' ? asMethod(state, { ...value, self: UNKNOWN }, object) : value;
   if (value.kind !== 'function' || method.kind !== 'function' || method.self.kind !== 'object') return value;
@@ -288,7 +288,7 @@ function ownMethod(state: InterpreterState, value: Value, object: Value): Value 
   return method;
 }
 
-/** `Array.isArray(x) ? x : [x]`: what is a list in the one arm is none in the other. */
+/** Evaluates `Array.isArray(x) ? x : [x]`, narrowing `x` to arrays in the first branch and to the rest in the second. */
 function narrowedChoice(
   state: InterpreterState,
   frame: Frame,
@@ -311,8 +311,8 @@ function narrowedChoice(
   return union(...arms.map((arm, index) => evaluate(state, within(index === 0), arm)));
 }
 
-/** Whether it is what one writes for nothing, `?? false`, `?? []`, `?? {}`. */
-function standsForNothing(e: Expression): boolean {
+/** True for an empty default, as in `?? false`, `?? []` or `?? {}`. */
+function isEmptyDefault(e: Expression): boolean {
   switch (e.kind) {
     case 'boolean':
     case 'string':
@@ -340,7 +340,7 @@ function choiceValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
     // `first || other`, `first ?? other`
     if (truth === true && !isOnlyNamed(state, first)) return first;
     const [other] = e.arms as [Expression];
-    if (first === NOTHING && standsForNothing(other)) return first;
+    if (first === NOTHING && isEmptyDefault(other)) return first;
     return truth === false
       ? chosen(other)
       : either(first, branch(state, frame, { test: null, arms: [other], orNone: true }));
@@ -351,7 +351,7 @@ function choiceValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
   return branch(state, frame, { test: e.first, arms: e.arms, orNone: false });
 }
 
-/** Evaluates expressions of which one runs, or perhaps none. The first of them does so where the test is true. */
+/** Evaluates branches of which one runs, or none if `orNone`. The first runs when the test is true. */
 function branch(
   state: InterpreterState,
   frame: Frame,

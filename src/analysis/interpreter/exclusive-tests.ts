@@ -15,7 +15,7 @@ type BodyOf = (id: number) => readonly Step[];
 
 const known = new WeakMap<readonly Step[], readonly Step[]>();
 
-/** Steps in which tests of one value, each against another constant, are one choice: `if (kind === PAID) …` and then `if (kind === SENT) …`. */
+/** Rewrites consecutive, mutually exclusive tests as an else-if chain: `if (kind === PAID) …; if (kind === SENT) …`. */
 export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   if (steps.length < 2) return steps;
   let result = known.get(steps);
@@ -32,7 +32,7 @@ export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step
 function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   const result: Step[] = [];
   for (let at = 0; at < steps.length;) {
-    const row = rowFrom(steps.slice(at), bodyOf);
+    const row = leadingExclusiveIfs(steps.slice(at), bodyOf);
     result.push(
       row.length > 1 ? row.reduceRight((next, step) => ({ ...step, otherwise: [next] })) : (steps[at] as Step),
     );
@@ -41,8 +41,8 @@ function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   return result;
 }
 
-/** The tests that steps begin with, of which only one can hold. */
-function rowFrom(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
+/** Returns the leading `if` steps whose tests are mutually exclusive. */
+function leadingExclusiveIfs(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
   const row: If[] = [];
   const constants = new Set<string>();
   let first: Test | null = null;
@@ -76,14 +76,14 @@ function testOf(test: Expression): Test | null {
   return subject === null || constant === null ? null : { subject, constant, isFlag: false };
 }
 
-/** A literal, or a name as constants and enums have it. */
+/** Returns the text of a literal, or of a capitalized name such as a constant or enum member. */
 function constantOf(e: Expression): string | null {
   if (e.kind === 'string' || e.kind === 'number') return JSON.stringify(e.value);
   const name = dotted(e);
   return name !== null && /^[A-Z]/.test(name) ? name : null;
 }
 
-/** Whether steps, or the closures in them, assign to a name or a member, perhaps as a part: `[order] = await save()`. */
+/** True if the steps or their closures assign to `subject`, also by destructuring: `[order] = await save()`. */
 function assigns(steps: readonly Step[], subject: string, bodyOf: BodyOf): boolean {
   let result = false;
   visitSteps(steps, (e) => {

@@ -1,3 +1,4 @@
+// Properties that the project adds to framework objects: `request.bus = bus`, `fastify.decorate('bus', bus)`.
 import type { Catalog } from '../../adapters/catalog.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
@@ -22,25 +23,25 @@ import { instanceOf } from './instances.js';
 import { homeOf, type Extension, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Functions that put something under a name: by assignment to a member, or by a call with the name. */
+/** A function that sets a property, by assignment or by a call that names it. */
 interface Site {
   readonly file: string;
   readonly fact: FunctionFact;
 }
 
-/** Stands for the type of something of which nothing is known: the context that start-up fills, `ctx.bus = …`, and that everyone is handed. */
+/** The type key for an unknown receiver, such as a context that is filled at start-up and passed around: `ctx.bus = …`. */
 export const ANYTHING = '*';
 
 const DECORATE = 'decorate';
 
-/** A name on the values of a type, and the file whose code puts something there or asks for it. */
+/** A property of a type, and the file that sets or reads it. */
 interface Extended {
   readonly file: string;
   readonly type: string;
   readonly name: string;
 }
 
-/** Something was put on a value of a framework's type, where the type takes it, or on anything. */
+/** Records a property set on an extensible framework type, or on `ANYTHING`. */
 export function noteExtension(state: InterpreterState, { file, type, name }: Extended, given: Value): void {
   const value =
     given.kind === 'array' && given.items.length === 0 && state.catalog.type(type)?.isOfRequest === true
@@ -57,14 +58,14 @@ export function noteExtension(state: InterpreterState, { file, type, name }: Ext
   values.set(key, new Map([...(known ?? []), [home, union(known?.get(home) ?? UNKNOWN, value)]]));
 }
 
-/** A list that is made for each request, and filled by whoever handles that: `ctx.events = []`. */
+/** Returns the list for a per-request array that handlers fill: `ctx.events = []`. */
 function listOfRequest({ fields, lists }: InterpreterState, key: string): Value {
   const list = fields.get(key) ?? keepList(lists, { kind: 'array', items: [] }, { isOfRequest: true });
   fields.set(key, list);
   return list;
 }
 
-/** What the project puts on values of a type under a name, as a file sees it. The functions that may do so are run to see. */
+/** Returns the value of an added property as seen from a file, after running the functions that may set it. */
 export function extensionOf(state: InterpreterState, { file, type, name }: Extended): Value {
   if (!state.extensions.sought.has(name)) {
     state.extensions.sought.add(name);
@@ -73,22 +74,22 @@ export function extensionOf(state: InterpreterState, { file, type, name }: Exten
   return seenFrom(state, file, state.extensions.values.get(`${type}.${name}`));
 }
 
-/** A framework of which nothing else is known hangs something on the application, or on each request: `server.decorate('request', 'bus', bus)`. */
+/** Records `server.decorate('request', 'bus', bus)` on a framework that has no adapter. */
 export function noteDecoration(state: InterpreterState, file: string, { method, args }: Call): void {
   if (method !== DECORATE) return;
   const at = args[1]?.kind === 'string' && args.length > 2 ? 1 : 0;
   const [name, value, options] = [args[at], args[at + 1], args[at + 2]];
   const isMade = options?.kind === 'object' && options.fields.has('apply');
   if (name?.kind === 'string' && value !== undefined)
-    noteExtension(state, { file, type: ANYTHING, name: name.value }, isMade ? madeBy(state, value) : value);
+    noteExtension(state, { file, type: ANYTHING, name: name.value }, isMade ? factoryResult(state, value) : value);
 }
 
-/** What the package of a file puts there, or else all others. */
+/** Returns the value set in the file's own package, or else the union over all packages. */
 export function seenFrom(state: InterpreterState, file: string, extension: Extension | undefined): Value {
   return extension?.get(state.packageOf(file)) ?? union(UNKNOWN, ...(extension?.values() ?? []));
 }
 
-/** Runs the functions that put something under a name, to see what. What is under way is none of their business: with it, they would seem to do less than they do. */
+/** Runs the functions that set a property. Clears the recursion guards meanwhile, since they would cut these runs short. */
 export function runPutting(state: InterpreterState, name: string): void {
   const { running, nested } = state;
   Object.assign(state, { running: new Set(), nested: new Map() });
@@ -99,7 +100,7 @@ export function runPutting(state: InterpreterState, name: string): void {
   }
 }
 
-/** A call by which a framework is given something: handlers of requests, or what it is to keep under a name; or gives that back. Null: the call is about something else. */
+/** Models a framework call that registers request handlers, or sets or gets a named property. Returns the property for a get, otherwise null. */
 export function callFramework(
   state: InterpreterState,
   file: string,
@@ -124,26 +125,26 @@ export function callFramework(
   if (on !== undefined && call.args[1] !== undefined) {
     const value = givenBy(state, call.args[1]);
     noteExtension(state, { file, type: on, name }, value);
-    // The application is handed on to functions that nobody is seen to call: `rename(app, order)`.
+    // The application may be passed to functions with no known caller: `rename(app, order)`.
     if (state.catalog.type(on)?.isOfRequest !== true) noteExtension(state, { file, type: ANYTHING, name }, value);
   }
   if (shape?.finds?.includes(method) !== true || call.args.length !== 1) return null;
   return orDeclared(receiver, name, extensionOf(state, { file, type, name }));
 }
 
-/** What the project puts on a value, or else what its type says that there is. */
+/** Returns the value that the project set, or else the one that the type declares. */
 export function orDeclared({ extra }: ExternalValue, name: string, put: Value): Value {
   return isKnown(put) ? put : (extra?.get(name) ?? put);
 }
 
-/** What is put under a name: the value itself, or what its getter gives, `{ getter() { return bus; } }`. */
+/** Returns the value itself, or the result of its getter: `{ getter() { return bus; } }`. */
 function givenBy(state: InterpreterState, value: Value): Value {
   const getter = value.kind === 'object' ? value.fields.get('getter') : undefined;
-  return getter?.kind === 'function' ? madeBy(state, getter) : value;
+  return getter?.kind === 'function' ? factoryResult(state, getter) : value;
 }
 
-/** What a function gives that a framework calls for it: `server.decorate('request', 'bus', (request) => bus, { apply: true })`. */
-function madeBy(state: InterpreterState, value: Value): Value {
+/** Returns the result of a factory that the framework calls: `server.decorate('request', 'bus', (request) => bus, { apply: true })`. */
+function factoryResult(state: InterpreterState, value: Value): Value {
   return value.kind === 'function'
     ? summarizeFunction(state, {
         value,
@@ -156,7 +157,7 @@ function madeBy(state: InterpreterState, value: Value): Value {
 /** How a framework calls functions. */
 interface Calling {
   readonly given: readonly Value[];
-  /** What `this` is; null: nothing is known of it. */
+  /** The receiver; null if unknown. */
   readonly self: Value | null;
 }
 
@@ -175,7 +176,7 @@ function noteHandler(
   { isArrow, classId }: FunctionFact,
   { given, self }: Calling,
 ): void {
-  // Each plug-in has an application of its own, below that which registers it.
+  // Each plug-in gets its own application instance, a child of the one that registers it.
   state.handlers.set(
     key,
     given.map((each) =>
@@ -187,9 +188,9 @@ function noteHandler(
   if (self !== null && !isArrow && classId === null) state.owners.set(key, self);
 }
 
-/** Runs the function of a site, as the closure that was handed over, and those that it stands in, until one has put something there. */
+/** Runs a site's function, as its escaped closure if any, then each enclosing function until one sets the property. */
 function runSite(state: InterpreterState, { file, fact }: Site, name: string): void {
-  const before = putUnder(state, name);
+  const before = countValuesOf(state, name);
   const facts = state.program.facts(file);
   const run = (value: FunctionValue, own: FunctionFact): Value =>
     summarizeFunction(state, {
@@ -209,12 +210,12 @@ function runSite(state: InterpreterState, { file, fact }: Site, name: string): v
     // `const bring = (bus) => (request, response, next) => { request.bus = bus; next(); }`
     for (const made of alternatives(run(value, at)))
       if (made.kind === 'function' && made.file === file && made.id === fact.id) run(made, fact);
-    if (putUnder(state, name) > before) return;
+    if (countValuesOf(state, name) > before) return;
   }
 }
 
-/** How much is known to be put under a name. */
-function putUnder({ extensions: { values } }: InterpreterState, name: string): number {
+/** Counts the values known for a property name. */
+function countValuesOf({ extensions: { values } }: InterpreterState, name: string): number {
   return [...values].reduce(
     (sum, [key, extension]) =>
       key.endsWith(`.${name}`) ? sum + [...extension.values()].flatMap(alternatives).length : sum,
@@ -235,7 +236,7 @@ function ownFunction(file: string, { id, classId, isStatic }: FunctionFact): Val
 
 const indexOf = oncePerObject(makeIndex);
 
-/** What computes or spells out a value gives nothing that works for others. */
+/** Kinds of expression that yield plain data, never a client or service. */
 const DATA: ReadonlySet<Expression['kind']> = new Set(['string', 'number', 'template', 'other', 'array']);
 
 function makeIndex({ program, catalog }: InterpreterState): Map<string, Site[]> {
@@ -245,7 +246,7 @@ function makeIndex({ program, catalog }: InterpreterState): Map<string, Site[]> 
       visitSteps(fact.body, (e) => {
         const name =
           e.kind === 'call'
-            ? namePut(catalog, e)
+            ? propertySetBy(catalog, e)
             : e.kind !== 'assign' ||
                 (DATA.has(e.value.kind) && !(e.value.kind === 'array' && e.value.items.length === 0))
               ? null
@@ -263,8 +264,8 @@ function makeIndex({ program, catalog }: InterpreterState): Map<string, Site[]> 
   return index;
 }
 
-/** The name under which a call puts something: `fastify.decorate('bus', bus)`, `server.decorate('request', 'bus', bus)`. */
-function namePut(catalog: Catalog, call: Extract<Expression, { kind: 'call' }>): string | null {
+/** Returns the property name that a call sets: `fastify.decorate('bus', bus)`, `server.decorate('request', 'bus', bus)`. */
+function propertySetBy(catalog: Catalog, call: Extract<Expression, { kind: 'call' }>): string | null {
   const { callee, args } = call;
   const [first] = args;
   return (
@@ -273,7 +274,7 @@ function namePut(catalog: Catalog, call: Extract<Expression, { kind: 'call' }>):
   );
 }
 
-/** The name that `decorate` is given; null: it is another call. */
+/** Returns the property name in a `decorate` call, or null for any other call. */
 export function decoration({ callee, args }: Extract<Expression, { kind: 'call' }>): string | null {
   if (callee.kind !== 'member' || callee.name !== DECORATE) return null;
   const name = args.length > 2 && args[1]?.kind === 'string' ? args[1] : args[0];
