@@ -2,7 +2,7 @@ import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { listenerFinder } from '../domain/destinations.js';
 import type { CallNode, PublishEffect } from '../domain/effects.js';
 import { functionRef, type InterpreterState, type Summary } from '../interpreter/state.js';
-import { mayBeOne } from '../models/bus/emitters.js';
+import { mayBeSameEmitter } from '../models/bus/emitters.js';
 import { busState } from '../models/bus/state.js';
 import { noteDecoratedServices } from '../models/injection/decorated-services.js';
 import type { Deliver } from '../paths/around.js';
@@ -21,7 +21,8 @@ export const deliveryOf = oncePerObject((state: InterpreterState): Deliver => {
   const hearing = ({ transport, destination, bus, emitter = [], span }: PublishEffect): readonly Listener[] => {
     if (transport !== 'in-process' || destination === null) return [];
     return listenersFor(destination).filter(
-      (each) => each.bus === bus && mayBeOne(each.emitter, emitter) && state.isTogether(span.file, each.value.file),
+      (each) =>
+        each.bus === bus && mayBeSameEmitter(each.emitter, emitter) && state.isTogether(span.file, each.value.file),
     );
   };
   return oncePerObject((effect: PublishEffect) => {

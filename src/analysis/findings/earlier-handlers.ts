@@ -2,10 +2,10 @@ import type { FunctionRef } from '../../core/finding.js';
 import { oncePerObject } from '../../core/memo.js';
 import { isWithin } from '../../core/place.js';
 import type { FunctionValue } from '../domain/values.js';
-import { givenBack } from '../interpreter/returned-closures.js';
+import { returnedClosures } from '../interpreter/returned-closures.js';
 import { functionRef, type InterpreterState } from '../interpreter/state.js';
 import { middlewareState } from '../models/middleware/middlewares.js';
-import { isForErrors } from '../models/middleware/behind-routes.js';
+import { isErrorMiddleware } from '../models/middleware/behind-routes.js';
 import { findOrder } from '../models/middleware/routers.js';
 import type { EntryWalk } from './findings.js';
 
@@ -33,7 +33,9 @@ export function earlierWriters(
       .flatMap((route) =>
         [...used.values()].filter(
           (layer) =>
-            layer.routing.behind !== 'all' && !isForErrors(state, layer) && findOrder(state, layer, route) === 'before',
+            layer.routing.behind !== 'all' &&
+            !isErrorMiddleware(state, layer) &&
+            findOrder(state, layer, route) === 'before',
         ),
       );
     return (
@@ -52,7 +54,7 @@ function unwrapped(state: InterpreterState, { file, id, scope }: FunctionValue):
     .map(({ binding }) => (binding.kind === 'name' ? scope?.names.get(binding.name) : undefined))
     .find((value) => value?.kind === 'function');
   const isWrapper =
-    given !== undefined && fact.parent !== null && givenBack(program.functionFact(file, fact.parent)).has(id);
+    given !== undefined && fact.parent !== null && returnedClosures(program.functionFact(file, fact.parent)).has(id);
   return isWrapper
     ? functionRef(state, given.file, program.functionFact(given.file, given.id))
     : functionRef(state, file, fact);

@@ -20,11 +20,11 @@ import { registersRoutes } from '../interpreter/registrations.js';
 import { functionRef, homeOf, type InterpreterState, type Summary } from '../interpreter/state.js';
 import { collect, runSteps } from '../interpreter/steps.js';
 import { summarizeFunction } from '../interpreter/summaries.js';
-import { leavesToTell, tellersAmong, withLateSend } from '../models/bus/deferred-publishes.js';
+import { addsToDeferredList, findDeferredPublishers, withLateSend } from '../models/bus/deferred-publishes.js';
 import { outboxesOf } from '../models/bus/relays.js';
 import { busState } from '../models/bus/state.js';
 import { isSubscriber } from '../models/bus/subscribed.js';
-import { givenByName } from '../models/injection/injection.js';
+import { resolveInjectedArguments } from '../models/injection/injection.js';
 import { followRoutes } from '../models/middleware/behind-routes.js';
 import { hookCompletions } from '../models/middleware/completed-jobs.js';
 import { pairsThroughFramework } from '../models/middleware/framework-calls.js';
@@ -338,14 +338,14 @@ function withoutPrivate(found: Walk, isPrivate: (publish: Occurrence<PublishEffe
 
 /** Runs those again that leave something to be told later, now that it is known who does. */
 function withToldLater(state: InterpreterState, candidates: readonly Candidate[]): readonly Candidate[] {
-  busState(state).tellers = tellersAmong(state, candidates, {
+  busState(state).tellers = findDeferredPublishers(state, candidates, {
     isTimed: ({ file, id }) => entryOf(state, file, state.program.functionFact(file, id)) === 'cron',
     isAtEnd: (value) => state.model.runsAtEnd(state, value) ?? isMiddleware(state, value),
   });
   if (busState(state).tellers.size === 0) return candidates;
   for (const summaries of [state.summaries, ...[...state.accounts.values()].map(({ givenUp }) => givenUp)])
-    for (const [key, summary] of summaries) if (leavesToTell(state, summary)) summaries.delete(key);
-  return candidates.flatMap((c) => (leavesToTell(state, c.summary) ? (candidateOf(state, c.value) ?? []) : c));
+    for (const [key, summary] of summaries) if (addsToDeferredList(state, summary)) summaries.delete(key);
+  return candidates.flatMap((c) => (addsToDeferredList(state, c.summary) ? (candidateOf(state, c.value) ?? []) : c));
 }
 
 /** Entries behind one that was cut short, and that are too large themselves: with so many of them, the code is no use in parts either. */
@@ -417,7 +417,10 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
   const key = functionKey(value.file, value.id);
   const run = (): Summary => {
     const args =
-      ormHooks(state).get(key)?.value.preset ?? givenByName(state, value.file, fact) ?? state.handlers.get(key) ?? [];
+      ormHooks(state).get(key)?.value.preset ??
+      resolveInjectedArguments(state, value.file, fact) ??
+      state.handlers.get(key) ??
+      [];
     return summarizeFunction(state, { value, args, home, isEntry: true });
   };
   const summary = guarded(state, value.file, () => notingRegistrations(state, run), null);

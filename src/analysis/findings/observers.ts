@@ -15,7 +15,7 @@ import {
 } from '../heuristics/observers.js';
 import { CACHE_OR_LOGGER, GLOBAL_OBJECT } from '../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../interpreter/state.js';
-import { mayBeOne } from '../models/bus/emitters.js';
+import { mayBeSameEmitter } from '../models/bus/emitters.js';
 import { RESOLVER, UNKNOWN_LISTENER, type InProcessListener } from '../models/bus/listeners.js';
 import { busState } from '../models/bus/state.js';
 import { functionKey } from '../symbols/keys.js';
@@ -150,7 +150,7 @@ export function observedEvents(
     const isNear = (listener: string): boolean =>
       listener === UNKNOWN_LISTENER || state.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
     const mayHear = (each: InProcessListener): boolean =>
-      each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener);
+      each.bus === bus && mayBeSameEmitter(each.emitter, emitter) && isNear(each.listener);
     const named = (
       destination === null ? hearing.filter((each) => each.destination !== null) : hearingOf(destination)
     ).filter(mayHear);

@@ -44,7 +44,12 @@ interface Asked {
 }
 
 /** Returns the union of the arguments for a constructor parameter, for instances of `heir`. This supplies undeclared types. */
-export function givenToConstructor(state: InterpreterState, ref: ClassRef, index: number, heir: ClassRef = ref): Value {
+export function inferConstructorArgument(
+  state: InterpreterState,
+  ref: ClassRef,
+  index: number,
+  heir: ClassRef = ref,
+): Value {
   const there =
     heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
   if (there.length > 0) return givenTo(state, there, index, { depth: 0, heir: null });
@@ -93,7 +98,7 @@ export function isMade(program: Program, ref: ClassRef): boolean {
 }
 
 /** True if the class has more than one allocation site. */
-export function isMadeOften(program: Program, ref: ClassRef): boolean {
+export function hasSeveralAllocationSites(program: Program, ref: ClassRef): boolean {
   return constructedAt(program, ref).length > 1;
 }
 

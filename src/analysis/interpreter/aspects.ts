@@ -14,7 +14,7 @@ import {
 } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
 import { composedOf } from './composed-decorators.js';
-import { toldOfHandler } from './decorator-metadata.js';
+import { interceptorContextOf } from './decorator-metadata.js';
 import { interceptorsOf, takesResult } from './interceptors.js';
 import { homeOf, type InterpreterState, type Summary } from './state.js';
 import { summarizeFunction, type Run } from './summaries.js';
@@ -130,7 +130,7 @@ function findAround(state: InterpreterState, method: Method): Around | null {
       const runEmpty = (gives: Value): Summary =>
         summarizeFunction(state, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
       if (isEmptySummary(runEmpty(externalOf(matcher.gives)))) return []; // no effects, whatever the handler
-      const gives = externalOf(matcher.gives, { extra: toldOfHandler(state, value, fact, matcher) });
+      const gives = externalOf(matcher.gives, { extra: interceptorContextOf(state, value, fact, matcher) });
       const empty = runEmpty(gives);
       const one: Interceptor = {
         value: interceptor,

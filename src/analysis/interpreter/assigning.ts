@@ -10,7 +10,7 @@ import { endsWithCallback, isCallback, isLastIndex, replaceArguments } from './a
 import { handOver } from './closures.js';
 import { exportKey } from './commonjs.js';
 import { constantKey } from './computed-keys.js';
-import type { KeyCopy } from './copiedMembers-by-key.js';
+import type { KeyCopy } from './copied-by-key.js';
 import { evaluate } from './evaluate.js';
 import { ANYTHING, noteExtension } from './extensions.js';
 import { modulesByName } from './folders.js';

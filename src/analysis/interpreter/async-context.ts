@@ -27,7 +27,7 @@ export interface AsyncContextState {
 
 const NOTHING: AsyncContextState['values'] = new Map();
 
-export function keptNothing(): AsyncContextState {
+export function emptyAsyncContext(): AsyncContextState {
   return { values: NOTHING, changes: 0, known: new Map(), around: new Map(), sought: new Set() };
 }
 
@@ -37,7 +37,12 @@ export function keptKey({ kept: { values } }: InterpreterState): string {
 }
 
 /** Models `storage.run(store, work)`, `storage.getStore()` and `cls.set('trx', trx)`. Returns null for any other call. */
-export function callKeeper(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+export function callAsyncStorage(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+): Value | null {
   const type = `${receiver.module}:${receiver.type}`;
   const keeps = state.catalog.type(type)?.keeps;
   if (keeps === undefined) return null;

@@ -42,7 +42,7 @@ function budgetOf({ inVain, spent }: Account): number {
 }
 
 /** Runs work that belongs to no entry, such as evaluating a module, on its own budget, so the result does not depend on the order of entries. */
-export function onItsOwn<T>(state: InterpreterState, steps: number, work: () => T): T {
+export function withOwnBudget<T>(state: InterpreterState, steps: number, work: () => T): T {
   const { budget } = state;
   state.budget = steps;
   try {

@@ -66,7 +66,7 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
  * Returns the result of an unknown top-level call that wraps functions: `router({ create: procedure.mutation(…), close: procedure.mutation(…) })`. Each is an entry of its own; no path leads from one to the next.
  * `made` is the fallback result.
  */
-export function givenAtTop(state: InterpreterState, call: Call, made: Value): Value {
+export function wrapAtTopLevel(state: InterpreterState, call: Call, made: Value): Value {
   handOver(state, call.args);
   const runs = call.fact.discarded ? [] : allAlternatives(call.args).filter((arg) => arg.kind === 'function');
   const given = union(

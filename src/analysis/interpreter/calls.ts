@@ -14,14 +14,14 @@ import {
 import { classKey, functionKey, MODULE, spanOf } from '../symbols/keys.js';
 import { isLink, isObserver, runChain } from './chains.js';
 import { externalBase, externalSuper } from './class-hierarchy.js';
-import { besideWhole } from './commonjs.js';
+import { findExtraExport } from './commonjs.js';
 import { asWritten } from './constants.js';
 import { pushSuper } from './constructions.js';
 import { promisedResult } from './declared-results.js';
 import { runDescribed } from './described-work.js';
 import { evaluate, reading } from './evaluate.js';
 import { groupsOf } from './field-based.js';
-import { hungOn } from './function-properties.js';
+import { readFunctionProperty } from './function-properties.js';
 import { globalName } from './globals.js';
 import { callInGroup } from './groups.js';
 import { invoke } from './invoke.js';
@@ -64,7 +64,9 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const special = state.model.specialForm(state, frame, fact);
   if (special !== null) return special;
   const member =
-    fact.callee.kind === 'member' && globalName(fact.callee) === null && besideWhole(state, frame, fact.callee) === null
+    fact.callee.kind === 'member' &&
+    globalName(fact.callee) === null &&
+    findExtraExport(state, frame, fact.callee) === null
       ? fact.callee
       : null;
   const receiver = member?.object ?? null;
@@ -225,7 +227,10 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
   const method = call.method as string;
   if (object.kind === 'written' && !isWrittenQuery(state, object) && object.of.kind !== 'unknown')
     return callMember(state, frame, object.of, call);
-  if (object.kind === 'method' || (object.kind === 'function' && hungOn(state, object, method).kind === 'unknown'))
+  if (
+    object.kind === 'method' ||
+    (object.kind === 'function' && readFunctionProperty(state, object, method).kind === 'unknown')
+  )
     return callThrough(state, frame, object, call);
   const member = reading(frame, call.fact, () => memberValue(state, frame, object, method));
   const functions = alternatives(member)

@@ -58,7 +58,7 @@ function methodsExported({ functions }: FileFacts, step: Step): readonly number[
 }
 
 /** Resolves `routes.tell` where the imported module has `module.exports = router; module.exports.tell = …`. Null for other expressions. */
-export function besideWhole(state: InterpreterState, frame: Frame, e: Expression): Value | null {
+export function findExtraExport(state: InterpreterState, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'member' || e.object.kind !== 'name') return null;
   const { program } = state;
   const module = moduleImportsIn(program.facts(frame.file)).get(e.object.name);

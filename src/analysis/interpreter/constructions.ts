@@ -43,7 +43,7 @@ export function pushConstruction(
 }
 
 /** Returns the value that a constructor returns instead of `this`: `constructor(db) { return db.model('Order'); }`. Null if none or unknown. */
-export function givenByConstructor(
+export function constructorReturnValue(
   state: InterpreterState,
   { home }: Frame,
   { ref: { file, id }, self, args }: Made,

@@ -12,7 +12,7 @@ import {
 } from '../domain/values.js';
 import { isMerge } from '../symbols/assignments.js';
 import type { ClassRef, Program } from '../symbols/program.js';
-import { givenToConstructor, isHandedIn, isLeftOut } from './allocation-sites.js';
+import { inferConstructorArgument, isHandedIn, isLeftOut } from './allocation-sites.js';
 import { readKeyCopy } from './copied-by-key.js';
 import { evaluate } from './evaluate.js';
 import { instanceOf } from './instances.js';
@@ -114,7 +114,7 @@ export function constructorParameter(state: InterpreterState, ref: ClassRef, ind
   const inFile = (file: string, expression: Expression): Value =>
     evaluate(state, { ...moduleFrame(state, file), self: instanceOf(ref) }, expression);
   const injected = injectedInto(state, ref.file, parameter, inFile);
-  const givenAnywhere = (): Value => givenToConstructor(state, ref, index, heir);
+  const givenAnywhere = (): Value => inferConstructorArgument(state, ref, index, heir);
   if (
     injected.kind === 'external' &&
     injected.target === null &&

@@ -1,5 +1,5 @@
 import { noLists } from '../domain/lists.js';
-import { keptNothing } from './async-context.js';
+import { emptyAsyncContext } from './async-context.js';
 import { BUDGET, emptyAccount } from './budget.js';
 import { DependencyRecorder } from './dependencies.js';
 import type { InterpreterState, Project } from './state.js';
@@ -24,7 +24,7 @@ export function createState(project: Project): InterpreterState {
     variables: new Map(),
     assigned: new Map(),
     lists: noLists(),
-    kept: keptNothing(),
+    kept: emptyAsyncContext(),
     transactions: new Map(),
     calls: new Map(),
     handedOver: new Map(),

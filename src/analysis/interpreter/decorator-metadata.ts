@@ -20,7 +20,7 @@ import { decoratorsIn } from './composed-decorators.js';
 import type { Frame, InterpreterState } from './state.js';
 
 /** Returns what an interceptor's context exposes: the handler and its class, each with its decorators. */
-export function toldOfHandler(
+export function interceptorContextOf(
   state: InterpreterState,
   { file, self }: FunctionValue,
   fact: FunctionFact,
@@ -42,7 +42,7 @@ export function toldOfHandler(
 }
 
 /** Models `context.getHandler()` and reads of decorator metadata. Null for other calls, or if the result is unknown. */
-export function askedOfHandler(
+export function callMetadataReader(
   state: InterpreterState,
   frame: Frame,
   receiver: ExternalValue,
@@ -52,11 +52,16 @@ export function askedOfHandler(
   const told = receiver.extra?.get(method);
   if (told?.kind === 'decorated') return told;
   const asking = state.catalog.type(`${receiver.module}:${receiver.type}`)?.asksDecorators?.[method];
-  return asking === undefined ? null : underKey(state, frame, asking, call);
+  return asking === undefined ? null : readDecoratorMetadata(state, frame, asking, call);
 }
 
 /** Looks up the metadata key (first argument) on the targets (second). Returns `NOTHING` if no decorator can set it, null if undecided. */
-export function underKey(state: InterpreterState, frame: Frame, asking: Asking, { args, fact }: Call): Value | null {
+export function readDecoratorMetadata(
+  state: InterpreterState,
+  frame: Frame,
+  asking: Asking,
+  { args, fact }: Call,
+): Value | null {
   const { program } = state;
   const key = keyOf(program, frame, fact.args[0], args[0]);
   const on = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);

@@ -28,9 +28,9 @@ import { evaluateCall } from './calls.js';
 import { pushSettled } from './chains.js';
 import { handOver, makeFunction, noteMade } from './closures.js';
 import { anyOf, isThing, spreadable } from './collections.js';
-import { besideWhole, ownExports } from './commonjs.js';
+import { findExtraExport, ownExports } from './commonjs.js';
 import { comparedConstant } from './constants.js';
-import { memberOrHung } from './field-based.js';
+import { resolveMemberWithFallback } from './field-based.js';
 import { namedByFolder } from './folder-names.js';
 import { globalName, globalValue } from './globals.js';
 import { indexValue } from './indexed.js';
@@ -177,11 +177,11 @@ function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expr
   if (globalName(e) !== null) return globalValue(state, frame.file, e.name);
   if (e.name === EXPORTED && e.object.kind === 'name' && e.object.name === 'module')
     return ownExports(state, frame.file);
-  const beside = besideWhole(state, frame, e);
+  const beside = findExtraExport(state, frame, e);
   if (beside !== null) return beside;
   const object = lateClass(frame, e) ?? evaluate(state, frame, e.object);
   const read = (value: Value): Value =>
-    withOtherTexts(state, e, { object: value, value: memberOrHung(state, frame, value, e.name) });
+    withOtherTexts(state, e, { object: value, value: resolveMemberWithFallback(state, frame, value, e.name) });
   return reading(frame, e, () => mapAlternatives(object, read));
 }
 

@@ -69,7 +69,7 @@ function listOfRequest({ fields, lists }: InterpreterState, key: string): Value 
 export function extensionOf(state: InterpreterState, { file, type, name }: Extended): Value {
   if (!state.extensions.sought.has(name)) {
     state.extensions.sought.add(name);
-    runPutting(state, name);
+    runPropertySetters(state, name);
   }
   return seenFrom(state, file, state.extensions.values.get(`${type}.${name}`));
 }
@@ -90,7 +90,7 @@ export function seenFrom(state: InterpreterState, file: string, extension: Exten
 }
 
 /** Runs the functions that set a property. Clears the recursion guards meanwhile, since they would cut these runs short. */
-export function runPutting(state: InterpreterState, name: string): void {
+export function runPropertySetters(state: InterpreterState, name: string): void {
   const { running, nested } = state;
   Object.assign(state, { running: new Set(), nested: new Map() });
   try {

@@ -5,7 +5,7 @@ import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
 import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
 import type { Program } from '../symbols/program.js';
-import { ANYTHING, decoration, runPutting, seenFrom } from './extensions.js';
+import { ANYTHING, decoration, runPropertySetters, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
 import type { Extension, Frame, InterpreterState } from './state.js';
@@ -14,7 +14,7 @@ import type { Extension, Frame, InterpreterState } from './state.js';
 const BUDGET = 1_000;
 
 /** Reads a member. If the receiver may have untracked properties, falls back to a lookup by name: `ctx.bus`, `const { bus } = ctx`. */
-export function memberOrHung(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
+export function resolveMemberWithFallback(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
   if (!state.isJavaScript) return memberValue(state, frame, value, name);
   const isOpen =
     value.kind === 'unknown'
@@ -54,7 +54,7 @@ function seek(state: InterpreterState, name: string): Extension {
   Object.assign(state, { budget: BUDGET, depth: 0, cut: new Map() });
   state.byName.isSeeking = true;
   try {
-    runPutting(state, name);
+    runPropertySetters(state, name);
   } finally {
     // Too deep a nesting aborts the current entry, but must not block later lookups.
     state.byName.isSeeking = false;

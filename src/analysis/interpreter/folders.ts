@@ -74,7 +74,7 @@ export function specifiersLike({ program }: InterpreterState, from: string, text
 }
 
 /** Adds sibling modules with the same exports, since `` require(`./${process.env.RUNNER ?? 'local'}`) `` may load any of them. */
-export function withThoseAlike(
+export function withSimilarModules(
   { program }: InterpreterState,
   from: string,
   specifiers: readonly string[],

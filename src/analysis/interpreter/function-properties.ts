@@ -18,7 +18,7 @@ function keyOn(id: number, name: string): string {
 }
 
 /** Reads a property of a closure or of a top-level function: `create` in `function Order() {}; Order.create = …`. */
-export function hungOn(state: InterpreterState, { file, id, scope }: FunctionValue, name: string): Value {
+export function readFunctionProperty(state: InterpreterState, { file, id, scope }: FunctionValue, name: string): Value {
   const own = scope?.names.get(keyOn(id, name));
   if (own !== undefined) return own;
   const facts = state.program.facts(file);

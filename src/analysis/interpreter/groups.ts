@@ -3,7 +3,7 @@ import { dotted } from '../../ir/visit.js';
 import { alternatives, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
 import { valueAt } from './allocation-sites.js';
-import { onItsOwn } from './budget.js';
+import { withOwnBudget } from './budget.js';
 import type { Call } from './calls.js';
 import { invoke } from './invoke.js';
 import type { Frame, InterpreterState } from './state.js';
@@ -98,7 +98,7 @@ function functionsOf(
   e: Expression,
 ): readonly (readonly [string, FunctionValue])[] {
   const objects = alternatives(
-    onItsOwn(state, BUDGET, () => asObject(state, valueAt(state, file, functionAround(state, file, e), e))),
+    withOwnBudget(state, BUDGET, () => asObject(state, valueAt(state, file, functionAround(state, file, e), e))),
   );
   return objects
     .flatMap((each) => (each.kind === 'object' ? [...each.fields] : []))

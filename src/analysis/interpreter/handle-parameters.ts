@@ -60,7 +60,7 @@ export function handleParameterOf(
 }
 
 /** Whether a write and a stored event are known to get their transactions from different parameters of the entry. */
-export function areHandedInApart({ write, publish }: Pair): boolean {
+export function useDifferentHandleParameters({ write, publish }: Pair): boolean {
   return (
     differ(declaredAs(write.effect.transaction), declaredAs(publish.effect.joins)) ||
     differ(parameterOfEntry(write), parameterOfEntry(publish))

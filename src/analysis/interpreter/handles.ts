@@ -2,7 +2,7 @@ import { alternatives, union, UNKNOWN, type Value } from '../domain/values.js';
 import type { InterpreterState } from './state.js';
 
 /** Returns the transaction handle assigned to this field elsewhere, or else its declared value. Examples: `this.runner = runner` in a decorator, `this.manager = runner.manager` in a unit of work. Applies only if the declared value has no known transaction; outside its transaction, the handle behaves like that value. */
-export function handleOr(state: InterpreterState, field: string, declared: Value): Value {
+export function resolveTransactionField(state: InterpreterState, field: string, declared: Value): Value {
   if (declared.kind !== 'external' || (declared.transaction.kind !== 'none' && !isOnlyDeclared(declared)))
     return declared;
   const isMeant = (value: Value): boolean =>

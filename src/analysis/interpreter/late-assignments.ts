@@ -18,7 +18,7 @@ export interface Place {
 }
 
 /** Combines the initial value of a variable or field with later assignments. Strings and functions are joined with the assigned values. */
-export function orLater(state: InterpreterState, value: Value, place: Place): Value {
+export function withLaterAssignments(state: InterpreterState, value: Value, place: Place): Value {
   const { self } = place;
   const facts = state.program.facts(place.file);
   const isGiven = assignersOf(facts, place.target).some(

@@ -20,7 +20,7 @@ import { isEmptied } from '../symbols/assignments.js';
 import { functionKey, memberKey } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
 import { runAccessor } from './accessors.js';
-import { isMadeOften } from './allocation-sites.js';
+import { hasSeveralAllocationSites } from './allocation-sites.js';
 import { handleType } from './ambient-handles.js';
 import { chainOf, externalBase } from './class-hierarchy.js';
 import { anyOf, flattened, merged, picked } from './collections.js';
@@ -29,11 +29,11 @@ import { completed, constructorField } from './constructor-fields.js';
 import { evaluate } from './evaluate.js';
 import { extensionOf, orDeclared } from './extensions.js';
 import { moduleNamed } from './folders.js';
-import { hungOn } from './function-properties.js';
+import { readFunctionProperty } from './function-properties.js';
 import { findHandleProperty } from './handle-properties.js';
-import { handleOr } from './handles.js';
+import { resolveTransactionField } from './handles.js';
 import { instanceOf } from './instances.js';
-import { assignedLater, orBroker, orLater } from './late-assignments.js';
+import { assignedLater, orBroker, withLaterAssignments } from './late-assignments.js';
 import { linkedValue } from './linked-fields.js';
 import { classOfModel, findModelMethod, withMethods } from './model-methods.js';
 import { injectedInto } from './model.js';
@@ -77,7 +77,7 @@ export function memberValue(state: InterpreterState, frame: Frame, value: Value,
       return symbol === null ? exportedLater(state, value.file, name) : valueOfSymbol(state, symbol);
     }
     case 'function':
-      return hungOn(state, value, name);
+      return readFunctionProperty(state, value, name);
     case 'class':
       return staticMember(state, value.ref, name, frame);
     case 'instance':
@@ -277,7 +277,8 @@ function instanceMember(
     return fact.isAccessor ? runAccessor(state, frame, fn, [], frame.at) : fn;
   }
   const field =
-    heldField(state, value, name) ?? handleOr(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
+    heldField(state, value, name) ??
+    resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
   const own = value.connections?.get(name);
   if (own !== undefined) return ownConnection(state, own, field);
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
@@ -353,7 +354,10 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
     evaluate(state, { ...moduleFrame(state, file), self: instanceOf(heir) }, expression);
   const field = cls.fields.find((candidate) => !candidate.isStatic && candidate.name === name);
   const declared = field === undefined ? UNKNOWN : injectedInto(state, ref.file, field, inFile);
-  if (declared.kind === 'array' || (declared.kind === 'instance' && isMadeOften(state.program, declared.ref))) {
+  if (
+    declared.kind === 'array' ||
+    (declared.kind === 'instance' && hasSeveralAllocationSites(state.program, declared.ref))
+  ) {
     const own = field?.value == null ? constructorField(state, ref, name, heir) : inFile(ref.file, field.value);
     return isMorePreciseThanType(own) ? own : declared;
   }
@@ -368,7 +372,7 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
   const initial =
     field?.value == null ? UNKNOWN : filledByType(state, ref.file, inFile(ref.file, field.value), field.type);
   if (initial.kind !== 'unknown')
-    return orLater(state, initial, {
+    return withLaterAssignments(state, initial, {
       file: ref.file,
       target: `this.${name}`,
       key: memberKey(ref, name),

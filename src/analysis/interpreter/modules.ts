@@ -17,10 +17,10 @@ import { assignersAtTop, fillersOf, isEmptied } from '../symbols/assignments.js'
 import { declarationOf, declarationsOf } from '../symbols/declarations.js';
 import { MODULE, moduleRef, variableKey } from '../symbols/keys.js';
 import type { Symbol } from '../symbols/program.js';
-import { onItsOwn } from './budget.js';
+import { withOwnBudget } from './budget.js';
 import { exportedLater } from './commonjs.js';
 import { evaluate } from './evaluate.js';
-import { assignedLater, orLater } from './late-assignments.js';
+import { assignedLater, withLaterAssignments } from './late-assignments.js';
 import { memberValue } from './members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { runSteps } from './steps.js';
@@ -46,7 +46,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
   if (known !== undefined)
     return known.kind === 'unknown' ? (state.assigned.get(key) ?? known) : lookAt(state.lists, known);
   state.variables.set(key, UNKNOWN); // a cycle ends here
-  const found = onItsOwn(state, Math.max(state.budget, LEAST_STEPS), () =>
+  const found = withOwnBudget(state, Math.max(state.budget, LEAST_STEPS), () =>
     apart(state.lists, () => topLevelValue(state, symbol.file, symbol.name)),
   );
   const fillers =
@@ -109,7 +109,7 @@ function topLevelValue(state: InterpreterState, file: string, name: string): Val
       : UNKNOWN;
     if (later.kind === 'external' || later.kind === 'instance') return later;
     if (mayBeStatement(value)) runSteps(state, moduleFrame(state, file), assignersAtTop(facts, name));
-    return orLater(state, value, { file, target: name, key: `${file}#${name}`, self: UNKNOWN });
+    return withLaterAssignments(state, value, { file, target: name, key: `${file}#${name}`, self: UNKNOWN });
   }
   const declared = typeValue(state, file, declaration.type);
   if (isTold(declared)) return declared;

@@ -10,9 +10,9 @@ import {
 } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
-import { isMadeOften, siteKey } from './allocation-sites.js';
+import { hasSeveralAllocationSites, siteKey } from './allocation-sites.js';
 import { handOver } from './closures.js';
-import { givenByConstructor, newInstance, pushConstruction } from './constructions.js';
+import { constructorReturnValue, newInstance, pushConstruction } from './constructions.js';
 import { evaluate } from './evaluate.js';
 import { madeWithHandle } from './own-handles.js';
 import type { Frame, InterpreterState } from './state.js';
@@ -40,7 +40,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
           e.typeArgs,
         );
         pushConstruction(state, frame, { ref: value.ref, self: made, args }, e);
-        return givenByConstructor(state, frame, { ref: value.ref, self: made, args }) ?? made;
+        return constructorReturnValue(state, frame, { ref: value.ref, self: made, args }) ?? made;
       }
       if (value.kind === 'function') return madeBy(state, frame, value, { e, args });
       const made = state.model.construction(state, frame, { kind: 'library', expression: e, callee: value, args });
@@ -53,7 +53,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
 function withAllocationSite(state: InterpreterState, ref: ClassRef, madeAt: string, args: readonly Value[]): ClassRef {
   const isFunction = ({ kind }: Value): boolean => kind === 'function';
   return args.some((arg) => isFunction(arg) || (arg.kind === 'object' && [...arg.fields.values()].some(isFunction))) &&
-    isMadeOften(state.program, ref)
+    hasSeveralAllocationSites(state.program, ref)
     ? { ...ref, madeAt }
     : ref;
 }

@@ -13,7 +13,7 @@ import {
 import { functionKey } from '../symbols/keys.js';
 import { asWritten } from './constants.js';
 import { evaluate } from './evaluate.js';
-import { memberOrHung } from './field-based.js';
+import { resolveMemberWithFallback } from './field-based.js';
 import { decoratedParameter } from './parameter-decorators.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect, pushChoice } from './steps.js';
@@ -145,5 +145,5 @@ function restOfObject(value: Value): Value {
 }
 
 function fieldOf(state: InterpreterState, frame: Frame, value: Value, key: string): Value {
-  return mapAlternatives(value, (each) => memberOrHung(state, frame, each, key));
+  return mapAlternatives(value, (each) => resolveMemberWithFallback(state, frame, each, key));
 }

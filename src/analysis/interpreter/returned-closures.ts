@@ -3,7 +3,7 @@ import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps } from '../../ir/visit.js';
 
 /** Returns the ids of the closures that a function returns, which run later: `return { place, cancel }`, `return async (id) => …`. */
-export const givenBack = oncePerObject(closuresIn);
+export const returnedClosures = oncePerObject(closuresIn);
 
 function closuresIn({ body }: FunctionFact): ReadonlySet<number> {
   const steps = allSteps(body);

@@ -18,7 +18,7 @@ import type { Listening } from './listeners.js';
 import type { Methods } from './model-methods.js';
 import type { Model } from './model.js';
 import type { Part } from './partial.js';
-import { givenBack } from './returned-closures.js';
+import { returnedClosures } from './returned-closures.js';
 
 /** A function with a fixed meaning: generated outbox code, or a wrapper named in the configuration. */
 export type SpecialFunction =
@@ -247,7 +247,7 @@ function isOnItsOwn(state: InterpreterState, file: string, fact: FunctionFact): 
     maker === null ||
     fact.classId !== null ||
     isRoute(fact) ||
-    (givenBack(maker).has(fact.id) && isOnItsOwn(state, file, maker))
+    (returnedClosures(maker).has(fact.id) && isOnItsOwn(state, file, maker))
   );
 }
 

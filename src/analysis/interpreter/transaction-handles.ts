@@ -72,7 +72,7 @@ export function rejoin(frame: Frame, write: WriteEffect, transaction: Transactio
 }
 
 /** Marks a write as synchronous, `db.update(orders).set({ state }).run()`, and returns the updated write. */
-export function doneAtOnce(frame: Frame, write: WriteEffect): WriteEffect {
+export function markWriteSynchronous(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, (_, done) => done, { awaited: true, isSync: true });
 }
 

@@ -15,7 +15,7 @@ import type { Occurrence, Pair } from '../domain/occurrences.js';
 import { OUTBOX_RELAY, OUTBOX_WAKE_UP, STATUS_COLUMN } from '../heuristics/outboxes.js';
 import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../models/bus/relays.js';
 import { asAnswered, asHeard } from '../models/bus/replies.js';
-import { asSentAgain } from '../models/bus/retries.js';
+import { classifyRetry } from '../models/bus/retries.js';
 import type { Around } from './around.js';
 import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
 import { Ends } from './ends.js';
@@ -384,7 +384,7 @@ class Walker {
   }
 
   private publish(published: PublishEffect, state: State, context: Context): State | null {
-    const heard = asSentAgain(asHeard(published, context.stack, this.around.disabledHeuristics), context.stack);
+    const heard = classifyRetry(asHeard(published, context.stack, this.around.disabledHeuristics), context.stack);
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const captured = capturedBy(effect, context);

@@ -7,7 +7,7 @@ import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
 import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { findSites, type Site } from './sites.js';
-import { findRunners, loads, peersOf } from '../../rewrite/typescript/trace/peers.js';
+import { findImportingServices, loads, peersOf } from '../../rewrite/typescript/trace/peers.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */
@@ -63,7 +63,7 @@ function hasPartner(code: Code, sites: readonly Site[]): boolean {
 
 /** A library that makes no pool gets it from the application that runs it. */
 export function findSitesOfRunner(code: Code): readonly Site[] | string {
-  const found = findRunners(code, null)
+  const found = findImportingServices(code, null)
     .map(findSites)
     .filter((sites) => sites.length > 0);
   const [first = 'the place where it makes its pool was not found'] = found;

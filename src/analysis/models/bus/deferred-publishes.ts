@@ -52,7 +52,7 @@ export function noteTimed(state: InterpreterState, { home }: Frame, { args: [giv
  * a middleware or hook (`await next(); for (const event of ctx.events) …`), or a listener to the end of the response.
  * One that also writes is a handler of its own. Call this after all functions are summarized.
  */
-export function tellersAmong(
+export function findDeferredPublishers(
   state: InterpreterState,
   functions: readonly Ran[],
   { isTimed, isAtEnd }: Readonly<Record<'isTimed' | 'isAtEnd', (fn: FunctionValue) => boolean>>,
@@ -81,13 +81,13 @@ export function tellersAmong(
 }
 
 /** Whether a function adds to a list that is published later. */
-export function leavesToTell(state: InterpreterState, { lists }: Summary): boolean {
+export function addsToDeferredList(state: InterpreterState, { lists }: Summary): boolean {
   const { tellers } = busState(state);
   return lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && tellers.has(list));
 }
 
 /** Adds the later publish of the items that a call puts into a list. They stay there if the caller fails, so a timer's publish counts as made here. */
-export function pushToldLater(
+export function pushDeferredPublish(
   state: InterpreterState,
   frame: Frame,
   list: Extract<Value, { kind: 'array' }>,

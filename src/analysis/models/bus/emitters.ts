@@ -9,7 +9,7 @@ export function emitterOf(state: InterpreterState, { madeAt, heir }: ExternalVal
 }
 
 /** Whether two emitters may be the same object. */
-export function mayBeOne(a: Emitter, b: Emitter): boolean {
+export function mayBeSameEmitter(a: Emitter, b: Emitter): boolean {
   const [first, second] = [a[0], b[0]];
   return first === undefined || second === undefined || a.includes(second) || b.includes(first);
 }

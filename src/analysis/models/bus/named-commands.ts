@@ -11,7 +11,7 @@ interface Part {
 }
 
 /** Adds the publishes of a call that takes command names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
-export function pushSpelled(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
+export function pushNamedCommands(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
   const type = `${receiver.module}:${receiver.type}`;
   if (state.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;
   for (const [name, ...parts] of commandsIn(

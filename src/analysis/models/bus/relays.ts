@@ -11,7 +11,7 @@ import {
   OUTBOX_RELAY,
   OUTBOX_WAKE_UP,
 } from '../../heuristics/outboxes.js';
-import { areHandedInApart } from '../../interpreter/handle-parameters.js';
+import { useDifferentHandleParameters } from '../../interpreter/handle-parameters.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
 
@@ -136,7 +136,7 @@ export function isWellStored(pair: Pair): boolean {
   if (
     publish.effect.isHandedIn === true &&
     (write.effect.isHandedIn || write.effect.isHooked === true) &&
-    !areHandedInApart(pair)
+    !useDifferentHandleParameters(pair)
   )
     return true;
   return (

@@ -50,7 +50,7 @@ function wordsOf(value: Value): readonly string[] {
 const retries = new WeakMap<PublishEffect, PublishEffect>();
 
 /** Reclassifies a publish as a retry if a helper forwards a received message and is called in a `catch`. */
-export function asSentAgain(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
+export function classifyRetry(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
   if (effect.isReceived !== true || effect.isRequest || !stack.some((call) => call.isCaught === true)) return effect;
   const retry = retries.get(effect) ?? { ...effect, isRequest: true, isRetry: true };
   retries.set(effect, retry);

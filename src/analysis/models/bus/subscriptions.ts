@@ -16,7 +16,7 @@ import { homeOf, type Frame, type InterpreterState } from '../../interpreter/sta
 import { summarizeFunction } from '../../interpreter/summaries.js';
 import { functionKey, spanKey, spanOf } from '../../symbols/keys.js';
 import { symbolKey, type ClassRef } from '../../symbols/program.js';
-import { emitterOf, mayBeOne } from './emitters.js';
+import { emitterOf, mayBeSameEmitter } from './emitters.js';
 import { classNamesIn } from './event-classes.js';
 import { forwardedBy } from './forwarded.js';
 import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
@@ -309,7 +309,7 @@ function note(state: InterpreterState, subscriber: CallbackSubscriber): void {
     first === undefined ||
     first.destination === null ||
     destination === null ||
-    (first.destination === destination && mayBeOne(first.emitter, emitter));
+    (first.destination === destination && mayBeSameEmitter(first.emitter, emitter));
   const key = isSame || !state.catalog.isInProcess(bus) ? own : `${own}#${destination}@${emitter[0] ?? ''}`;
   const known = busState(state).subscribers.get(key);
   if (

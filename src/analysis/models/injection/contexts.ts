@@ -15,7 +15,7 @@ import { typeValue } from '../../interpreter/typing.js';
 import { functionKey } from '../../symbols/keys.js';
 import { symbolKey, type Program } from '../../symbols/program.js';
 import { variableValue } from '../../symbols/tokens.js';
-import { ofCradle } from './injection.js';
+import { resolveCradleProperty } from './injection.js';
 import { injectionState } from './state.js';
 
 /** A place where the project creates the context that a framework passes to handlers. */
@@ -148,7 +148,7 @@ const known = new WeakMap<InterpreterState, Map<Made, Value>>();
 
 /** Returns a property of a container's cradle or of a request context, or null if the type is neither. */
 export function givenMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
-  if (state.catalog.isCradle(type)) return ofCradle(state, file, name);
+  if (state.catalog.isCradle(type)) return resolveCradleProperty(state, file, name);
   return injectionState(state).contexts.has(type) ? contextMember(state, type, name) : null;
 }
 

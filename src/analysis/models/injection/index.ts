@@ -1,7 +1,7 @@
 import { union } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
 import { givenMember } from './contexts.js';
-import { givenByName, injectedValue, providedUnder, taggedService } from './injection.js';
+import { resolveInjectedArguments, injectedValue, providedUnder, taggedService } from './injection.js';
 import { bindService } from './service-objects.js';
 import { seedInterpreter } from './state.js';
 
@@ -18,7 +18,7 @@ export const injectionModel: Model = {
         return taggedService(state, file, request.ref);
     }
   },
-  injectArguments: givenByName,
+  injectArguments: resolveInjectedArguments,
   unknownMember: (state, { file }, { module, type }, name) => givenMember(state, file, `${module}:${type}`, name),
   objectLiteral: bindService,
 };

@@ -143,14 +143,18 @@ function heldBy(holds: NonNullable<ContainerMatcher['holds']>, token: Value): Ex
 }
 
 /** Returns the arguments that a container injects, by parameter name or by the provider's tokens. Null if it injects none. */
-export function givenByName(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] | null {
+export function resolveInjectedArguments(
+  state: InterpreterState,
+  file: string,
+  fact: FunctionFact,
+): readonly Value[] | null {
   const injected = injectionState(state).injected.get(functionKey(file, fact.id));
   if (injected === undefined) return givenByTokens(state, file, fact);
   const cradle = externalOf(injected.matcher.byName?.cradle as string);
   return fact.parameters.map(({ binding, type }, index) => {
     const isNamed =
       injected.isClassic && binding.kind === 'name' && injectionState(state).providers.has(`"${binding.name}`);
-    if (isNamed) return ofCradle(state, file, binding.name);
+    if (isNamed) return resolveCradleProperty(state, file, binding.name);
     return index === 0 && !(injected.isClassic && isService(state, file, type))
       ? { ...cradle, extra: unregistered(state, file, type) }
       : UNKNOWN;
@@ -212,7 +216,7 @@ function unregistered(state: InterpreterState, file: string, type: TypeFact | nu
 }
 
 /** Returns the value registered under a name. */
-export function ofCradle(state: InterpreterState, file: string, name: string): Value {
+export function resolveCradleProperty(state: InterpreterState, file: string, name: string): Value {
   return boundValue(state, file, `"${name}`, (at, expression) => evaluate(state, moduleFrame(state, at), expression));
 }
 
@@ -361,7 +365,8 @@ function factoryValue(state: InterpreterState, matcher: ContainerMatcher | undef
   const declared = typeValue(state, value.file, fact.returns);
   // If the return type is an object type, such as a port, the factory's body is more precise.
   if (declared.kind !== 'unknown' && declared.kind !== 'object') return declared;
-  const args = givenByName(state, value.file, fact) ?? (matcher?.factories ?? []).map((name) => externalOf(name));
+  const args =
+    resolveInjectedArguments(state, value.file, fact) ?? (matcher?.factories ?? []).map((name) => externalOf(name));
   const made = summarizeFunction(state, { value, args, home: homeOf(state, value.file, fact), isEntry: true }).value;
   return declared.kind === 'unknown' || made.kind === 'object' ? made : declared;
 }

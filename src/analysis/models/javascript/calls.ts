@@ -18,11 +18,11 @@ import {
   ROW_RETURNING_METHOD,
 } from '../../heuristics/unknown-calls.js';
 import { splitCallback } from '../../interpreter/argument-lists.js';
-import { givenAtTop, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
+import { wrapAtTopLevel, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
 import { callThrough, type Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
 import { callCollection, flattened, itemsOf, merged, spreadable, valuesOf } from '../../interpreter/collections.js';
-import { underKey } from '../../interpreter/decorator-metadata.js';
+import { readDecoratorMetadata } from '../../interpreter/decorator-metadata.js';
 import { noteDecoration } from '../../interpreter/extensions.js';
 import { runLoaded } from '../../interpreter/folders.js';
 import { asItemsOf, setHandleProperty } from '../../interpreter/handle-properties.js';
@@ -37,9 +37,9 @@ import { collect } from '../../interpreter/steps.js';
 import { typeValue } from '../../interpreter/typing.js';
 import { pushUnreadValue } from '../../interpreter/unread-calls.js';
 import { MODULE } from '../../symbols/keys.js';
-import { noteTimed, pushToldLater } from '../bus/deferred-publishes.js';
+import { noteTimed, pushDeferredPublish } from '../bus/deferred-publishes.js';
 import { noteRelayed } from '../bus/relays.js';
-import { isToldByCallback, noteDoubt, noteUnseenMethod } from '../libraries/guesses.js';
+import { hasTrailingCallback, noteDoubt, noteUnseenMethod } from '../libraries/guesses.js';
 import { followStream } from '../libraries/streams.js';
 import { failureOf } from '../orm/writes.js';
 import { callReflection } from './reflection.js';
@@ -56,7 +56,7 @@ const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
 export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
   const method = call.method ?? '';
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
-    pushToldLater(state, frame, object, call);
+    pushDeferredPublish(state, frame, object, call);
     putInto(state.lists, object, asItemsOf(object, call.args));
     return UNKNOWN;
   }
@@ -91,7 +91,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     else if (object.kind === 'object' || object.kind === 'instance') noteUnseenMethod(state, frame, call);
   });
   const [write] = noted;
-  if (write?.kind === 'write' && isToldByCallback(call)) {
+  if (write?.kind === 'write' && hasTrailingCallback(call)) {
     // The callback runs after the write completes.
     pushAwaited(frame, call.fact, {
       kind: 'chain',
@@ -130,7 +130,9 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     return UNKNOWN;
   }
   const given =
-    frame.ref.name === MODULE ? givenAtTop(state, call, object) : runCallbacks(state, frame, call, givenByTimer(call));
+    frame.ref.name === MODULE
+      ? wrapAtTopLevel(state, call, object)
+      : runCallbacks(state, frame, call, givenByTimer(call));
   const asked = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
   if (asked.kind !== 'unknown') return asked;
   // Results of a harmless package are harmless: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.
@@ -155,7 +157,7 @@ function callObjectAssign(state: InterpreterState, frame: Frame, { args, fact }:
 function callBuiltIn(state: InterpreterState, frame: Frame, object: Value, call: Call): Value | null {
   const method = call.method ?? '';
   if (method === 'apply' && isOf(call, 'Reflect')) return callReflectApply(state, frame, call);
-  const told = METADATA.test(method) && isOf(call, 'Reflect') ? underKey(state, frame, 'any', call) : null;
+  const told = METADATA.test(method) && isOf(call, 'Reflect') ? readDecoratorMetadata(state, frame, 'any', call) : null;
   if (told !== null) return told;
   if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function')
     return runOverItems(state, frame, itemsOf(call.args[0] ?? UNKNOWN), {

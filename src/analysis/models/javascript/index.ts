@@ -7,7 +7,7 @@ import { handOver } from '../../interpreter/closures.js';
 import { itemsOf } from '../../interpreter/collections.js';
 import { definitionOf } from '../../interpreter/definitions.js';
 import { evaluate } from '../../interpreter/evaluate.js';
-import { modulesByName, specifiersLike, withThoseAlike } from '../../interpreter/folders.js';
+import { modulesByName, specifiersLike, withSimilarModules } from '../../interpreter/folders.js';
 import { mapOf } from '../../interpreter/maps.js';
 import type { Construction, Model } from '../../interpreter/model.js';
 import { valueOfSymbol } from '../../interpreter/modules.js';
@@ -84,7 +84,7 @@ function loadedModules(
     (beginnings, endings) => beginnings.flatMap((beginning) => endings.map((ending) => beginning + ending)),
     [''],
   );
-  return parts.some((part) => part.some(mayVary)) ? withThoseAlike(state, frame.file, told) : told;
+  return parts.some((part) => part.some(mayVary)) ? withSimilarModules(state, frame.file, told) : told;
 }
 
 /** Returns an unknown module for a specifier computed at run time. A call into it may write. */

@@ -2,9 +2,9 @@ import { harmless } from '../../../adapters/harmless.js';
 import { mayBeStatement } from '../../domain/strings.js';
 import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Value } from '../../domain/values.js';
 import { allTexts, textOf } from '../../interpreter/arguments.js';
-import { callKeeper } from '../../interpreter/async-context.js';
+import { callAsyncStorage } from '../../interpreter/async-context.js';
 import {
-  givenAtTop,
+  wrapAtTopLevel,
   HANDLERS_FOR_LATER,
   isLoop,
   isMadeAtTop,
@@ -15,7 +15,7 @@ import {
 import type { Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
 import { methodNames } from '../../interpreter/collections.js';
-import { askedOfHandler } from '../../interpreter/decorator-metadata.js';
+import { callMetadataReader } from '../../interpreter/decorator-metadata.js';
 import { callFramework, noteDecoration } from '../../interpreter/extensions.js';
 import { loadedFolder, runLoaded } from '../../interpreter/folders.js';
 import { yieldValue } from '../../interpreter/members.js';
@@ -30,7 +30,7 @@ import { withTypeArgs } from '../../interpreter/typing.js';
 import { foreignHandle, unknownOf } from '../../interpreter/unknown-packages.js';
 import { MODULE, spanOf } from '../../symbols/keys.js';
 import { holdMessages, sendHeld } from '../bus/batched-messages.js';
-import { pushSpelled } from '../bus/named-commands.js';
+import { pushNamedCommands } from '../bus/named-commands.js';
 import { callOwnPublisher } from '../bus/project-publishers.js';
 import { pushCommands, pushPublish, pushWrapperPublish } from '../bus/publishes.js';
 import { notedEvents, noteEvent } from '../bus/recorded-events.js';
@@ -81,11 +81,11 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
   noteEvent(state, receiver, call);
   const asked = callContainer(state, frame.file, type, call);
   if (asked !== null) return asked;
-  const told = askedOfHandler(state, frame, receiver, call);
+  const told = callMetadataReader(state, frame, receiver, call);
   if (told !== null) return told;
   const found =
     callInVisit(state, frame, { receiver, call }) ??
-    callKeeper(state, frame, receiver, call) ??
+    callAsyncStorage(state, frame, receiver, call) ??
     callFramework(state, frame.file, receiver, call);
   if (found !== null) return found;
   const shape = state.catalog.type(type);
@@ -121,7 +121,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
     return UNKNOWN;
   }
   if (shape?.sentBy?.includes(method) === true) sendHeld(frame, call);
-  pushSpelled(state, frame, receiver, call);
+  pushNamedCommands(state, frame, receiver, call);
   const subscriber = state.catalog.subscriberCall(type, method);
   if (subscriber !== undefined && noteSubscribers(state, frame, subscriber, receiver, call)) {
     return state.catalog.type(type)?.members[`${method}()`] === undefined
@@ -216,7 +216,7 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
   const handle = foreignHandle(state, receiver.module, method, true);
   if (handle !== null) return handle;
   if (shape === undefined && !HANDLERS_FOR_LATER.test(method) && isMadeAtTop(frame, call))
-    return givenAtTop(state, call, unknownOf(state, receiver.module));
+    return wrapAtTopLevel(state, call, unknownOf(state, receiver.module));
   const given = shape?.gives?.[method];
   const result = HANDLERS_FOR_LATER.test(method)
     ? UNKNOWN
@@ -355,7 +355,11 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
     return UNKNOWN;
   }
   if (yields === undefined && !isNoted && isMadeAtTop(frame, call))
-    return givenAtTop(state, call, foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module));
+    return wrapAtTopLevel(
+      state,
+      call,
+      foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module),
+    );
   // `Effect.flatMap(Orders, (orders) => orders.place(order))`
   const service = call.args[0]?.kind === 'class' ? taggedService(state, frame.file, call.args[0].ref) : null;
   // `create(options, (error, broker) => …)`

@@ -75,7 +75,7 @@ export function noteDoubt(
   if (sql !== undefined)
     return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
   const owner =
-    about === undefined && call.receiver !== null && (call.fact.waited || isToldByCallback(call))
+    about === undefined && call.receiver !== null && (call.fact.waited || hasTrailingCallback(call))
       ? state.catalog.ownerOfWrite(name)
       : undefined;
   if (owner !== undefined) return pushWrapperWrite(frame, name, call, { orm: owner, isPerhaps: true });
@@ -111,7 +111,7 @@ export function noteDoubt(
 /** Whether the code waits for a function that was looked up or computed at run time: `await handlers[name](order)`. */
 function isAwaitedDynamicCall(call: Call): boolean {
   const { callee, awaited } = call.fact;
-  return (callee.kind === 'index' || callee.kind === 'call') && (awaited || isToldByCallback(call));
+  return (callee.kind === 'index' || callee.kind === 'call') && (awaited || hasTrailingCallback(call));
 }
 
 /** Records a call of a method that was not found on a project object: `Object.assign(found, changes).save()`. */
@@ -137,7 +137,7 @@ function mayWrite({ catalog }: InterpreterState, call: Call, name: string, modul
   if (!call.fact.waited)
     return (
       call.receiver !== null &&
-      (catalog.ownerOfWrite(name) !== undefined || (isToldByCallback(call) && CALLBACK_WRITE_METHOD.test(name)))
+      (catalog.ownerOfWrite(name) !== undefined || (hasTrailingCallback(call) && CALLBACK_WRITE_METHOD.test(name)))
     );
   // `db.sql('close_order')`: the statement is kept elsewhere.
   if (
@@ -218,7 +218,7 @@ function isOwnMethod(program: Program, name: string): boolean {
 }
 
 /** Whether the last argument is a callback: `collection.insertOne(order, (error) => …)`. */
-export function isToldByCallback({ args }: Call): boolean {
+export function hasTrailingCallback({ args }: Call): boolean {
   return args.at(-1)?.kind === 'function';
 }
 

@@ -1,7 +1,7 @@
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { union, type Value } from '../../domain/values.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { runAlone, runGiven, toFrameworkCall, toTellingOf, type Followed } from './framework-calls.js';
+import { runAlone, runGiven, toFrameworkCall, findDependentPublishes, type Followed } from './framework-calls.js';
 import { middlewareState } from './middlewares.js';
 import { findOrder, type Layer } from './routers.js';
 import { toArguments, type Left, type Visit } from './visits.js';
@@ -19,7 +19,7 @@ const ERROR_HANDLER_ARITY = 4;
 export function followRoutes(state: InterpreterState): Followed[] {
   const publishing = [...middlewareState(state).used.values()].filter(
     (layer) =>
-      !isForErrors(state, layer) &&
+      !isErrorMiddleware(state, layer) &&
       hasKind(
         kindsIn(
           runAlone(state, layer.value, toArguments(state, layer.given, toVisit({ layer, isLater: false }, new Map()))),
@@ -37,7 +37,7 @@ export function followRoutes(state: InterpreterState): Followed[] {
 }
 
 /** Whether a middleware runs only after an error. */
-export function isForErrors({ program }: InterpreterState, { routing, value }: Layer): boolean {
+export function isErrorMiddleware({ program }: InterpreterState, { routing, value }: Layer): boolean {
   return (
     routing.behind !== 'all' && program.functionFact(value.file, value.id).parameters.length === ERROR_HANDLER_ARITY
   );
@@ -60,7 +60,7 @@ function followRoute(state: InterpreterState, { value, given }: Layer, covering:
   const onLeft = (frame: Frame, { slot, value: left, ...at }: Left): void => {
     for (const each of covering.filter(({ isLater }) => goesOn || !isLater)) {
       const { layer } = each;
-      const { body, ways } = toTellingOf(left, (seen) =>
+      const { body, ways } = findDependentPublishes(left, (seen) =>
         runGiven(state, layer.value, toArguments(state, layer.given, toVisit(each, new Map(all).set(slot, seen)))),
       );
       const first = new Map([...ways].filter(([way]) => (slots.get(way) ?? slot) === slot));

@@ -51,7 +51,7 @@ export function runAlone(state: InterpreterState, value: FunctionValue, args: re
 }
 
 /** Indexes the publishes in an effect tree by call path. */
-export function toTelling(body: readonly Node[]): Telling {
+export function indexPublishes(body: readonly Node[]): Telling {
   const ways = new Map<string, PublishEffect>();
   let left = MOST_WAYS;
   const visit = (nodes: readonly Node[], way: string): void => {
@@ -69,10 +69,10 @@ export function toTelling(body: readonly Node[]): Telling {
 }
 
 /** Returns the publishes that depend on a value set by the handler: it is their message, or without it they are skipped or go elsewhere. This excludes an access log. */
-export function toTellingOf(left: Value, run: (left: Value) => readonly Node[]): Telling {
-  const without = toTelling(run(NOTHING)).ways;
+export function findDependentPublishes(left: Value, run: (left: Value) => readonly Node[]): Telling {
+  const without = indexPublishes(run(NOTHING)).ways;
   const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
-  const { body, ways } = toTelling(run(isData ? { kind: 'event', id: LEFT, of: left } : left));
+  const { body, ways } = indexPublishes(run(isData ? { kind: 'event', id: LEFT, of: left } : left));
   return {
     body,
     ways: new Map(

@@ -3,7 +3,14 @@ import { UNKNOWN, type FunctionValue, type Value } from '../../domain/values.js'
 import { closureKey } from '../../interpreter/closures.js';
 import { functionRef, type InterpreterState } from '../../interpreter/state.js';
 import { functionKey, spanKey } from '../../symbols/keys.js';
-import { runAlone, toFrameworkCall, toTelling, toTellingOf, type Followed, type Telling } from './framework-calls.js';
+import {
+  runAlone,
+  toFrameworkCall,
+  indexPublishes,
+  findDependentPublishes,
+  type Followed,
+  type Telling,
+} from './framework-calls.js';
 import { keepBest, middlewareState, type At } from './middlewares.js';
 
 /** A function that a framework runs before a handler or after it succeeds, and where it is registered. */
@@ -48,7 +55,7 @@ export function followHooks(state: InterpreterState): Followed[] {
       nodes,
     } = ran;
     const telling = isGeneral(ran, all)
-      ? toTellingOf(UNKNOWN, (result) => runAlone(state, value, given(result)))
+      ? findDependentPublishes(UNKNOWN, (result) => runAlone(state, value, given(result)))
       : ran.telling;
     if (telling.ways.size === 0) return [];
     const caller = functionRef(state, handler.file, state.program.functionFact(handler.file, handler.id));
@@ -61,7 +68,7 @@ export function followHooks(state: InterpreterState): Followed[] {
 
 function runHooked(state: InterpreterState, hook: Hooked): Ran[] {
   const { value, given, handler } = hook;
-  const telling = toTelling(runAlone(state, value, given(UNKNOWN)));
+  const telling = indexPublishes(runAlone(state, value, given(UNKNOWN)));
   if (telling.ways.size === 0) return [];
   const says = [...telling.ways].map(([way, { destination }]) => way + (destination ?? '')).join();
   return [

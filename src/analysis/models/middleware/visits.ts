@@ -45,13 +45,13 @@ function visitOf(state: InterpreterState, { token }: ExternalValue): Visit | und
 }
 
 /** Returns a property that the route set on a request object, if the reading code runs after the route. */
-export function findLeft(state: InterpreterState, object: ExternalValue, name: string): Value | undefined {
+export function findRequestProperty(state: InterpreterState, object: ExternalValue, name: string): Value | undefined {
   const visit = visitOf(state, object);
   return visit?.isBehind === true ? visit.left?.get(`${object.type}.${name}`) : undefined;
 }
 
 /** Records an assignment to a request object. Skips those in a `catch`, which describe a failure, and empty arrays, which are tracked where they are filled. */
-export function noteLeft(
+export function recordRequestProperty(
   state: InterpreterState,
   frame: Frame,
   {
@@ -102,6 +102,6 @@ export function callInVisit(
     return receiver;
   }
   if (shape?.puts?.[method] !== undefined)
-    noteLeft(state, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
-  return shape?.finds?.includes(method) === true ? (findLeft(state, receiver, name) ?? null) : null;
+    recordRequestProperty(state, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
+  return shape?.finds?.includes(method) === true ? (findRequestProperty(state, receiver, name) ?? null) : null;
 }

@@ -5,7 +5,7 @@ import type { Occurrence } from '../../domain/occurrences.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { isOnlyDeclared } from '../../interpreter/transaction-handles.js';
 import type { Hook } from './hooks.js';
-import { implicitlyTransactional } from './implicit-transactions.js';
+import { implicitTransactionOperations } from './implicit-transactions.js';
 
 /** `batch`: one of a list of queries that is sent as a transaction, whose results arrive after the commit. */
 type Enclosure = 'transaction' | 'batch' | 'none';
@@ -45,7 +45,7 @@ function namesTransaction(write: WriteEffect): boolean {
  */
 export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hook: Hook): boolean {
   state.dependencies.readsAllWrites = true;
-  const implicit = implicitlyTransactional(state, hook.matcher);
+  const implicit = implicitTransactionOperations(state, hook.matcher);
   const isUsuallyInside = implicit.includes(hook.matcher.firedBy?.[0] ?? '');
   const writes = firingWrites([...seen.values()], hook, isUsuallyInside);
   const inside = writes.filter(

@@ -16,7 +16,7 @@ export function implicitTransactionOf({ implicitTransactionBy: by }: WriteMatche
 }
 
 /** The operations for which the ORM opens a transaction around a hook, in this project's configuration. */
-export function implicitlyTransactional(
+export function implicitTransactionOperations(
   { program, dependencies }: InterpreterState,
   { implicitTransaction }: HookEvent,
 ): readonly string[] {

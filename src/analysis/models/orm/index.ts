@@ -8,7 +8,7 @@ import { moveIntoBatches } from './batches.js';
 import { asNewRow } from './entities.js';
 import { ambientScope } from './propagation.js';
 import { continueQuery } from './queries.js';
-import { flushedAtEnd } from './unit-of-work.js';
+import { withFinalFlush } from './unit-of-work.js';
 
 /** Query builders, new rows, and the transactions that span a whole function. */
 export const ormModel: Model = {
@@ -43,7 +43,7 @@ function withDecorators(state: InterpreterState, frame: Frame, fact: FunctionFac
       { style: 'ambient', span: spanOf(frame.file, decorator), function: frame.ref.name },
       null,
     );
-    const body = flushedAtEnd(frame.nodes, frame.reads, matcher, {
+    const body = withFinalFlush(frame.nodes, frame.reads, matcher, {
       span: spanOf(frame.file, decorator),
       line: decorator.line,
     });

@@ -4,12 +4,16 @@ import { yieldValue } from '../../interpreter/members.js';
 import { pushAwaited } from '../../interpreter/push-calls.js';
 import { isQuery, type WrittenQuery } from '../../interpreter/queries.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { doneAtOnce, joinedTransaction, notDone, rejoin } from '../../interpreter/transaction-handles.js';
+import { markWriteSynchronous, joinedTransaction, notDone, rejoin } from '../../interpreter/transaction-handles.js';
 import { spanOf } from '../../symbols/keys.js';
 import { changesRow } from '../bus/relays.js';
 
 /** Returns the query builder that a call starts or adds a write to, or null if the call returns no builder. */
-export function queryAfter(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue | null {
+export function returnedQueryBuilder(
+  state: InterpreterState,
+  receiver: ExternalValue,
+  call: Call,
+): ExternalValue | null {
   const yields = state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method ?? ''}()`];
   const value = yields === undefined ? receiver : yieldValue(yields, receiver, call.args);
   return isQuery(state, value) ? value : null;
@@ -30,9 +34,13 @@ export function continueQuery(state: InterpreterState, frame: Frame, query: Writ
       event: query.write.event && { ...query.write.event, ...here, publisher: frame.home },
     };
     pushAwaited(frame, call.fact, write);
-    return { kind: 'written', write: isAtOnce && !write.awaited ? doneAtOnce(frame, write) : write, of: query.of };
+    return {
+      kind: 'written',
+      write: isAtOnce && !write.awaited ? markWriteSynchronous(frame, write) : write,
+      of: query.of,
+    };
   }
-  if (!query.write.awaited && isAtOnce) return { ...query, write: doneAtOnce(frame, query.write) };
+  if (!query.write.awaited && isAtOnce) return { ...query, write: markWriteSynchronous(frame, query.write) };
   const joins = shape?.joins?.includes(call.method ?? '') === true;
   const joined = joins ? joinedTransaction(call, null) : null;
   return joined === null

@@ -23,7 +23,7 @@ import { spanOf } from '../../symbols/keys.js';
 import { noteBatch } from './batches.js';
 import { ambientScope } from './propagation.js';
 import { transactionOfValue } from './request-transactions.js';
-import { flushedAtCommit, flushedAtEnd } from './unit-of-work.js';
+import { flushedAtCommit, withFinalFlush } from './unit-of-work.js';
 import { pushWrite } from './writes.js';
 
 /** Evaluates a call that opens, commits or rolls back a transaction, or runs a callback inside it or after its commit. */
@@ -97,7 +97,7 @@ export function callTransaction(
     if (callback === undefined) frame.nodes.push(...(call.batch ?? []));
     value = run(matcher.handle === undefined ? [] : [externalOf(matcher.handle, { transaction: ref })]);
   });
-  const body = flushedAtEnd(work, frame.reads, matcher, { span, line: call.fact.line });
+  const body = withFinalFlush(work, frame.reads, matcher, { span, line: call.fact.line });
   frame.reads ||= readsBefore;
   const isBatch = callback === undefined && call.batch !== undefined;
   if (outer !== null)

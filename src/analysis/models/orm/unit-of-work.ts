@@ -12,7 +12,7 @@ import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
 /** Appends the implicit flush, after every return, to a transaction body that reads or stages entities but does not write. */
-export function flushedAtEnd(
+export function withFinalFlush(
   body: readonly Node[],
   isTouched: boolean,
   matcher: TransactionMatcher,

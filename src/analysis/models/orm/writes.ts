@@ -28,7 +28,7 @@ import { pushJob } from '../bus/jobs.js';
 import { noteClaimed } from '../bus/relays.js';
 import { entityValue } from './entities.js';
 import { implicitTransactionOf } from './implicit-transactions.js';
-import { queryAfter } from './queries.js';
+import { returnedQueryBuilder } from './queries.js';
 import { transactionOfValue } from './request-transactions.js';
 import { changeOf } from './row-changes.js';
 import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
@@ -169,7 +169,7 @@ function foundValue(
   const isList = isMany || (matcher.effect === 'write' && call.args[0]?.kind === 'array'); // `create([…])`
   const found: Value = isList ? { kind: 'array', items: [rows] } : one;
   if (isCounted) return rowsValue(matcher, target, rows);
-  const query = queryAfter(state, receiver, call);
+  const query = returnedQueryBuilder(state, receiver, call);
   return query === null ? found : { ...query, transaction, row: found };
 }
 
@@ -249,7 +249,7 @@ function writtenValue(
 ): Value {
   const found = foundValue(state, frame, { matcher, receiver, call, transaction: write.transaction });
   if (found !== null) return { kind: 'written', write, of: found };
-  const query = queryAfter(state, receiver, call);
+  const query = returnedQueryBuilder(state, receiver, call);
   if (query !== null) return { kind: 'written', write, of: query };
   // `transaction.query(…).query(…).commit()`
   if (state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method as string}()`] === 'this')

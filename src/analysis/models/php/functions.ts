@@ -5,7 +5,7 @@ import { callMember, type Call } from '../../interpreter/calls.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
-import { pushToldLater } from '../bus/deferred-publishes.js';
+import { pushDeferredPublish } from '../bus/deferred-publishes.js';
 
 const SAME_ITEMS =
   /^(?:array_(?:values|filter|unique|reverse|slice|splice|merge|replace|diff\w*|intersect\w*)|iterator_to_array)\(\)$/;
@@ -13,7 +13,7 @@ const ONE_ITEM = /^(?:array_(?:shift|pop|first|last|find)|reset|end|current|next
 const SAME_TEXT = /^(?:trim|ltrim|rtrim|strtr)\(\)$/;
 
 /** Returns the elements of all PHP arrays among the values. */
-export function itemsAmong(values: readonly Value[]): Value[] {
+export function phpArrayElements(values: readonly Value[]): Value[] {
   return values.flatMap(alternatives).flatMap((each) => {
     if (each.kind === 'object') return [...each.fields.values()];
     return each.kind === 'array' ? each.items : [];
@@ -24,15 +24,16 @@ export function itemsAmong(values: readonly Value[]): Value[] {
 export function callFunction(state: InterpreterState, frame: Frame, name: string, call: Call): Value {
   const [first = UNKNOWN, ...rest] = call.args;
   if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
-  if (name === 'call_user_func_array()') return runCallable(state, frame, first, { ...call, args: itemsAmong(rest) });
+  if (name === 'call_user_func_array()')
+    return runCallable(state, frame, first, { ...call, args: phpArrayElements(rest) });
   if (name === 'array_push()' || name === 'array_unshift()') append(state, frame, first, { ...call, args: rest });
   if (name === 'sprintf()' || name === 'vsprintf()') return formatted(first, rest);
   if (SAME_TEXT.test(name)) return first.kind === 'string' ? { kind: 'template', text: first.value } : first;
-  if (ONE_ITEM.test(name)) return union(...itemsAmong([first]));
+  if (ONE_ITEM.test(name)) return union(...phpArrayElements([first]));
   const result = callLibrary(state, frame, call);
   if (name === 'array_map()') return { kind: 'array', items: [result] };
   if (name === 'array_chunk()') return { kind: 'array', items: [first] };
-  return SAME_ITEMS.test(name) ? { kind: 'array', items: itemsAmong(call.args) } : UNKNOWN;
+  return SAME_ITEMS.test(name) ? { kind: 'array', items: phpArrayElements(call.args) } : UNKNOWN;
 }
 
 /** Evaluates an unmodelled call. It may throw, and may call its closure arguments with the items of its array arguments. */
@@ -40,7 +41,7 @@ export function callLibrary(state: InterpreterState, frame: Frame, call: Call, l
   pushRisk(state, frame, call);
   const closures = call.args.flatMap(alternatives).filter(({ kind }) => kind === 'function' || kind === 'method');
   if (closures.length === 0) return UNKNOWN;
-  const items = itemsAmong([list, ...call.args]);
+  const items = phpArrayElements([list, ...call.args]);
   const results: Value[] = [];
   const body = collect(frame, () => {
     for (const closure of closures)
@@ -66,7 +67,7 @@ export function runCallable(state: InterpreterState, frame: Frame, callable: Val
 export function append(state: InterpreterState, frame: Frame, list: Value, call: Pick<Call, 'args' | 'fact'>): void {
   for (const each of alternatives(list)) {
     if (each.kind !== 'array') continue;
-    pushToldLater(state, frame, each, call);
+    pushDeferredPublish(state, frame, each, call);
     putInto(state.lists, each, call.args);
   }
 }

@@ -8,7 +8,7 @@ import { methodOf } from '../../interpreter/members.js';
 import type { Model } from '../../interpreter/model.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { ancestorsOf } from './classes.js';
-import { append, callFunction, callLibrary, itemsAmong, runCallable } from './functions.js';
+import { append, callFunction, callLibrary, phpArrayElements, runCallable } from './functions.js';
 import { decideTypeGuards } from './type-guards.js';
 
 /** PHP's own syntax and functions, and the fallback for every call that no other model knows. */
@@ -20,7 +20,7 @@ export const phpModel: Model = {
   construction: (_state, _frame, { kind, callee, args }) => {
     if (kind !== 'library' || callee.kind !== 'symbol') return null;
     if (/^(?:ArrayIterator|ArrayObject)$|\\ArrayCollection$/.test(callee.module))
-      return { kind: 'array', items: itemsAmong(args) };
+      return { kind: 'array', items: phpArrayElements(args) };
     return external(callee.module, callee.name, { isMade: true });
   },
   call(state, frame, target, call) {
@@ -45,7 +45,7 @@ function affectsSummary(value: Value, depth = 0): boolean {
       return value.of.some((each) => affectsSummary(each, depth));
     case 'array':
     case 'object':
-      return depth < 2 && itemsAmong([value]).some((each) => affectsSummary(each, depth + 1));
+      return depth < 2 && phpArrayElements([value]).some((each) => affectsSummary(each, depth + 1));
     case 'symbol':
       return depth === 0;
     default:

@@ -7,7 +7,7 @@ import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
-import { eventNamesOf, mayBeNamed } from './event-names.js';
+import { eventNamesOf, matchesPartialName } from './event-names.js';
 
 /** The methods that a call under a computed name may reach, each with the place of one such call. */
 export const computedCallers = modelState(() => new Map<FunctionFact, string>());
@@ -31,7 +31,7 @@ export function noteComputedCall(state: InterpreterState, frame: Frame, call: Ca
     fact !== caller &&
     fact.name !== '__construct' &&
     (fact.isHidden !== true || callee.object.kind === 'this') &&
-    names.some((name) => mayBeNamed(name, fact.name ?? ''));
+    names.some((name) => matchesPartialName(name, fact.name ?? ''));
   const methods = refs.flatMap(
     ({ file, id }) =>
       state.program.files.get(file)?.functions.filter((fact) => fact.classId === id && fits(fact)) ?? [],

@@ -7,7 +7,7 @@ import {
   type ExternalValue,
   type Value,
 } from '../../domain/values.js';
-import { itemsAmong } from '../php/functions.js';
+import { phpArrayElements } from '../php/functions.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 
 /** A Messenger message and the settings from its stamps. */
@@ -37,7 +37,7 @@ function isEnvelope(value: Value): value is ExternalValue {
 
 /** Returns an envelope of a message or of another envelope, with more stamps. These may be in lists. */
 export function wrap(message: Value, stamps: readonly Value[], event?: string): Value {
-  const added = [...stamps.flatMap(alternatives), ...itemsAmong(stamps).flatMap(alternatives)].flatMap((stamp) =>
+  const added = [...stamps.flatMap(alternatives), ...phpArrayElements(stamps).flatMap(alternatives)].flatMap((stamp) =>
     stamp.kind === 'external' && STAMP.test(stamp.module)
       ? [[shortName(stamp.module), stamp.extra?.get('argument') ?? UNKNOWN] as const]
       : [],

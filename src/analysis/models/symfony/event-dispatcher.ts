@@ -11,7 +11,7 @@ import { projectOf, settingsGap } from './application.js';
 import { END_EVENT } from './buffers.js';
 import { deliver, pushOneOf } from './deliveries.js';
 import { toDoubt } from './effects.js';
-import { eventNamesOf, hasHole, HOLE, isTelling, mayBeNamed } from './event-names.js';
+import { eventNamesOf, hasHole, HOLE, isTelling, matchesPartialName } from './event-names.js';
 import { eventListenersOf, type Listener } from './listeners.js';
 import { messageClassesOf, type MessageClass } from './routing.js';
 
@@ -36,7 +36,7 @@ export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call)
   const isVisible = ({ file }: Listener): boolean => projectOf(state).isVisibleFrom(file, frame.file);
   const matching = (name: string): readonly Listener[] =>
     [...byName]
-      .flatMap(([subject, listeners]) => (mayBeNamed(name, subject) ? listeners : []))
+      .flatMap(([subject, listeners]) => (matchesPartialName(name, subject) ? listeners : []))
       .filter((listener) => isVisible(listener) && mayTake(state, listener, classes));
   const named = names.filter(isTelling).flatMap((name) => {
     const all = hasHole(name) ? new Set(matching(name).map(({ subject }) => subject)) : [name];

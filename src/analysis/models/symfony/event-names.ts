@@ -32,7 +32,7 @@ export function isTelling(name: string): boolean {
 }
 
 /** Whether a name, which may have holes, can be a listener's subject. */
-export function mayBeNamed(name: string, subject: string): boolean {
+export function matchesPartialName(name: string, subject: string): boolean {
   const pieces = name.split(HOLE).map((piece) => piece.replace(/[^\w]/g, '\\$&'));
   return new RegExp(`^${pieces.join('.*')}$`).test(subject);
 }

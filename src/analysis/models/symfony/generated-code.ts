@@ -9,7 +9,7 @@ import { collect } from '../../interpreter/steps.js';
 import { typeValue } from '../../interpreter/typing.js';
 import { spanKey } from '../../symbols/keys.js';
 import { scopeCallsOf } from '../libraries/scope-calls.js';
-import { itemsAmong, runCallable } from '../php/functions.js';
+import { phpArrayElements, runCallable } from '../php/functions.js';
 import { serviceValue } from './container.js';
 import { pushOneOf } from './deliveries.js';
 import { siteOf, toTransaction } from './effects.js';
@@ -41,7 +41,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
       return store(state, frame, call);
     case 'dualPublish':
     case 'storeOnly': {
-      const classes = itemsAmong([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
+      const classes = phpArrayElements([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
       const stage = call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish';
       const capture: Capture = { stage, classes, protection: protectionsOf(state).get(startOf(frame, call)) };
       return runScope(state, frame, { work: second, capture, before: [] }, call);
@@ -108,7 +108,7 @@ function publishThrough(state: InterpreterState, frame: Frame, call: Call): Valu
   const configured = serviceValue(state, { file: frame.file }, port.value);
   const type = { kind: 'reference', name: port.value, module: port.value, args: [] } as const;
   const service = configured.kind === 'unknown' ? typeValue(state, frame.file, type) : configured;
-  const inner: Call = { ...call, method: method.value, args: [union(...itemsAmong([messages]))] };
+  const inner: Call = { ...call, method: method.value, args: [union(...phpArrayElements([messages]))] };
   return callCaptured(state, frame, { service, classes: 'all' }, inner);
 }
 

@@ -5,7 +5,7 @@ import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from 
 import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { ancestorsByName } from '../php/classes.js';
-import { itemsAmong } from '../php/functions.js';
+import { phpArrayElements } from '../php/functions.js';
 import { settingsOf } from './application.js';
 import { libraryTypeOf, libraryValue, type MailSender } from './library-types.js';
 import { sendForLibrary } from './messenger.js';
@@ -65,7 +65,7 @@ function channelsOfNotification(
 ): readonly string[] {
   const list =
     value.kind === 'external' ? value.extra?.get('channels') : answerOf(state, frame, value, ['getChannels', call]);
-  const listed = itemsAmong([list ?? UNKNOWN]).flatMap(alternatives);
+  const listed = phpArrayElements([list ?? UNKNOWN]).flatMap(alternatives);
   if (listed.length > 0 && listed.every((each) => each.kind === 'string')) return listed.map((each) => each.value);
   return [...ancestors.keys()].flatMap(
     (name) => /^Symfony\\.*\\(Email|Chat|Sms|Push|Desktop)NotificationInterface$/.exec(name)?.[1]?.toLowerCase() ?? [],

@@ -6,7 +6,7 @@ import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { spanKey, spanOf } from '../../symbols/keys.js';
-import { itemsAmong } from '../php/functions.js';
+import { phpArrayElements } from '../php/functions.js';
 import { libraryTypeOf } from './library-types.js';
 import { messageClassesOf } from './routing.js';
 
@@ -22,7 +22,7 @@ export function watchPorts(state: InterpreterState): void {
 export function notePassedClasses(state: InterpreterState, frame: Frame, call: Call): void {
   if (!passed(state).isNeeded || call.args.length === 0) return;
   const known = getOrMake(passed(state).classes, spanKey(spanOf(frame.file, call.fact)), () => new Set<string>());
-  for (const { name } of messageClassesOf(state, frame.file, union(...call.args, ...itemsAmong(call.args))))
+  for (const { name } of messageClassesOf(state, frame.file, union(...call.args, ...phpArrayElements(call.args))))
     known.add(name);
 }
 

@@ -3,7 +3,7 @@ import type { ScopeEvent } from './routes.js';
 import { followsWrite, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
 import { checkThrows } from '../rules/failure-rules.js';
-import { catchesUnseen, findHooks } from '../rules/hooks.js';
+import { catchesQueryError, findHooks } from '../rules/hooks.js';
 import { findQueryingValidators } from '../rules/validators.js';
 import { asyncOptionOf } from '../trace/listeners.js';
 import { isOnMysql } from '../trace/queries.js';
@@ -59,7 +59,7 @@ function catchesBelow(state: PlanState): boolean {
   const orm = queries[0]?.orm;
   if (orm === undefined || code.context.service.database === 'mongodb') return false;
   if (isOnMysql(code) && queries.some(({ node }) => node.getText().includes('.findCreateFind('))) return true;
-  return catchesUnseen(state, [...findHooks(state, orm), ...findQueryingValidators(code, null)]);
+  return catchesQueryError(state, [...findHooks(state, orm), ...findQueryingValidators(code, null)]);
 }
 
 function waitsInside(state: ScopeState): boolean {

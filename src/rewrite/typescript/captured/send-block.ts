@@ -22,7 +22,7 @@ import {
 import { linesAround } from '../../../editing/edits.js';
 import { indentAt, quoted } from '../../../editing/style.js';
 import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type Step } from '../trace/trace.js';
-import { asksForClient } from '../trace/client-publish.js';
+import { testsClientState } from '../trace/client-publish.js';
 import { hasExit, isTail, useOf } from '../trace/uses.js';
 import { toBlock } from './wrap.js';
 import { isLogging, isTelemetry } from '../trace/external-calls.js';
@@ -76,7 +76,7 @@ function canLift(state: ScopeState, step: PublishStep, { statement, list }: Plac
   const { parent } = list;
   const isWrapper = ts.isTryStatement(parent)
     ? parent.tryBlock === list
-    : ts.isIfStatement(parent) && asksForClient(step, parent.expression);
+    : ts.isIfStatement(parent) && testsClientState(step, parent.expression);
   const before = list.statements.slice(0, list.statements.indexOf(statement));
   return isWrapper && before.every((each) => isUpkeep(state, step, each) || isLog(each));
 }
@@ -94,7 +94,7 @@ function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): 
 function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boolean {
   const inner = stepsIn(state, step, statement);
   if (inner.some((each) => isQuery(each) || isPublish(each))) return false;
-  const isGuard = ts.isIfStatement(statement) && asksForClient(step, statement.expression);
+  const isGuard = ts.isIfStatement(statement) && testsClientState(step, statement.expression);
   return isGuard || inner.some((each) => each.kind === 'external' && each.role === 'broker');
 }
 
@@ -189,7 +189,7 @@ function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
     ts.isIfStatement(node) &&
     isInside(step.call, node) &&
     !/^(?:this\.)?(?!this\.)\w+\.\w+\(\)$/.test(node.expression.getText()) &&
-    asksForClient(step, node.expression);
+    testsClientState(step, node.expression);
   return ts.isOptionalChain(step.call) || findIn(statement, isCheck) !== undefined;
 }
 

@@ -4,7 +4,7 @@ import { questionId } from '../../engine/verdict.js';
 import { ancestorsOf, describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { hasExit } from '../trace/uses.js';
 import type { ScopeState } from './scope-edits.js';
-import { asksForClient } from '../trace/client-publish.js';
+import { testsClientState } from '../trace/client-publish.js';
 import { skipQuestion } from '../../engine/questions/sends.js';
 
 /** A check that cannot move behind the commit with the send also skips the capture. */
@@ -41,5 +41,5 @@ function clientGuard(step: PublishStep): ts.Node | undefined {
   return [...ancestors, ...earlier]
     .filter(ts.isIfStatement)
     .map(({ expression }) => expression)
-    .find((condition) => !isInside(call, condition) && asksForClient(step, condition));
+    .find((condition) => !isInside(call, condition) && testsClientState(step, condition));
 }

@@ -11,7 +11,7 @@ import type { ScopeState } from '../captured/scope-edits.js';
 import { checkCallback } from '../captured/send-callbacks.js';
 import { separateModes } from '../captured/send-modes.js';
 import { checkExpectations } from '../rules/after-publish.js';
-import { askAboutResponse } from '../rules/catch-rules.js';
+import { askAboutCompensation } from '../rules/catch-rules.js';
 import { defer, isDeferrable } from '../rules/deferral.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
 import { flowOf } from '../trace/flow.js';
@@ -115,7 +115,7 @@ function checkSend(state: ScopeState, send: Send): void {
   checkResult(state, step, flow, block !== null);
   if (!send.isInTransaction) return checkCatch(state, send);
   checkCallback(state, step);
-  askAboutResponse(state, step);
+  askAboutCompensation(state, step);
   verdict.notes.add(
     `${describe(step.call)} is inside a transaction, and its message now follows the commit. A failed send no longer rolls that transaction back: it is logged, and the message stays in the outbox.`,
   );

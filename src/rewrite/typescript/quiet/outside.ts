@@ -9,7 +9,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import { findSharedChanges } from '../rules/shared-state.js';
 import type { Change } from '../rules/state-sites.js';
 import { meetingOf } from '../trace/branches.js';
-import { effectsOf, isOnOwnData } from '../trace/outside-effects.js';
+import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
 import { framesOf, indexOf } from '../trace/step-index.js';
 import {
@@ -110,7 +110,7 @@ export function isObservable(state: PlanState, step: Step): step is ExternalStep
   if (added.has(step)) return true;
   const effects = effectsOf(code, step);
   const readsCache = step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
-  const isLocal = isOnOwnData(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
+  const isLocal = isCallOnLocalValue(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
   return readsCache ? guardsEviction(state, step) : !isLocal;
 }
 

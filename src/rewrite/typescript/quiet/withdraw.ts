@@ -18,7 +18,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { calledBy } from '../trace/origins.js';
-import { isOnOwnData, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { isCallOnLocalValue, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { rowChangeOf } from '../trace/row-changes.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { ancestorsOf, fileOf, isPublish, isWrite, levelsOf, rangeOf, type Level, type Step } from '../trace/trace.js';
@@ -197,7 +197,7 @@ function isEffect(code: Code, step: Step): boolean {
   if (step.kind !== 'external') return isWrite(step) || isPublish(step);
   if (step.role === 'answer') return /\b(?:nack|nak|abandonMessage)\(/.test(step.node.getText());
   if (step.role === 'broker' || isReadEffect(mainEffectOf(code, step))) return false;
-  return !isOnOwnData(code, step) && !isThrown(step.node);
+  return !isCallOnLocalValue(code, step) && !isThrown(step.node);
 }
 
 /** `throw toHttpError(error)` */

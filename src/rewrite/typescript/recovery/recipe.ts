@@ -4,7 +4,7 @@ import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isInside, statementOf, unwrap, walk } from '../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { quoted, styleOf } from '../../../editing/style.js';
-import { asksForClient } from '../trace/client-publish.js';
+import { testsClientState } from '../trace/client-publish.js';
 import type { Code } from '../trace/code.js';
 import { follow, toPattern } from '../trace/constants.js';
 import { isLogging } from '../trace/external-calls.js';
@@ -140,7 +140,7 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   }
   let isNarrowed = false;
   for (const statement of earlier.filter((each) => !kept.has(each))) {
-    const isGuard = ts.isIfStatement(statement) && asksForClient(search.step, statement.expression);
+    const isGuard = ts.isIfStatement(statement) && testsClientState(search.step, statement.expression);
     const isSetUp = !ts.isVariableStatement(statement) && isUpkeep(search, frame, statement);
     // Without its guard, a later statement may use a client that is not there.
     if (isSetUp && isComplete(statement) && !isNarrowed) kept.add(statement);

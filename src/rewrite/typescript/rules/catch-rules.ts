@@ -42,7 +42,7 @@ export function checkCatches(state: PlanState): string | null {
       else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
     }
   for (const step of steps.filter(isPublish)) {
-    askAboutResponse(state, step);
+    askAboutCompensation(state, step);
     askAboutOutcome(state, step);
     noteReplacedError(state, step);
   }
@@ -104,7 +104,7 @@ export function isInCatchOf(publish: PublishStep, level: Level): boolean {
 }
 
 /** Asks about a `catch` that writes or publishes after a failed send. It may be a compensation, whether or not it rethrows. */
-export function askAboutResponse(state: PlanState, publish: PublishStep): void {
+export function askAboutCompensation(state: PlanState, publish: PublishStep): void {
   const response = responsesAmong(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
   state.verdict.decide({

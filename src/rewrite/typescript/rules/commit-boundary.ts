@@ -2,7 +2,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { cannotFollow } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
-import { canStopAt } from './inbox-commits.js';
+import { canCommitInboxBefore } from './inbox-commits.js';
 import { findLaterWrite } from './deferral.js';
 import type { GuardedBlock } from './guarded-calls.js';
 import { canCommitSoFar, followsWrite, type PlanState } from './plan-state.js';
@@ -41,7 +41,7 @@ export function findBoundary(
   if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;
   // Today the event is sent even if an unawaited write fails, so it must not depend on that write.
   if (flowOf(write, true).isUnawaited) return null;
-  if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
+  if (state.kind === 'subscriber' ? !canCommitInboxBefore(state, statement) : publish === undefined) return null;
   // The commit sends the earlier messages, and a `catch` meant for the call would catch their errors too.
   const guard = ancestorsOf(place).find(
     (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),

@@ -23,7 +23,7 @@ import {
 import { Tracer } from '../trace/tracer.js';
 import { narrowHooks } from './hook-owners.js';
 import { findLookups, usesCache } from '../trace/lookups.js';
-import { isOnOwnData, mainEffectOf, startsWork } from '../trace/outside-effects.js';
+import { isCallOnLocalValue, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { useOf } from '../trace/uses.js';
 import { seesOtherValues } from './default-places.js';
 import { modeOf } from './deferral.js';
@@ -105,7 +105,7 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const effects = narrowHooks(state, findHooks(state, first.orm), hookNames)
     .filter(followsCommit)
     .flatMap((hook) => stepsOf(code, hook))
-    .filter((step) => isPublish(step) || (step.kind === 'external' && !isOnOwnData(code, step)))
+    .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
   const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
   const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
@@ -159,7 +159,7 @@ const findCommitHooks = oncePerService((code, _: null) => {
 });
 
 /** Whether a hook or validator catches the error of a query, which then needs a savepoint. */
-export function catchesUnseen(state: PlanState, functions: readonly ts.Node[]): boolean {
+export function catchesQueryError(state: PlanState, functions: readonly ts.Node[]): boolean {
   return functions.some((root) => {
     const fn = isFunctionNode(root) ? root : findIn(root, isFunctionNode);
     const steps = fn !== undefined && isFunctionNode(fn) ? stepsOf(state.code, fn) : [];

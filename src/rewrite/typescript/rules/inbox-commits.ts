@@ -10,7 +10,7 @@ import type { PlanState } from './plan-state.js';
  * True if the subscriber can commit before a statement. That commit throws if a duplicate delivery finished first, so no `catch` may
  * then make or lead to an external call, such as a refund. Nor may the work acknowledge, as the duplicate would do so again.
  */
-export function canStopAt(state: PlanState, statement: ts.Node): boolean {
+export function canCommitInboxBefore(state: PlanState, statement: ts.Node): boolean {
   const { steps, span } = state;
   if (!isSameForCopy(state, statement)) return false;
   const calls = steps.filter((step) => step.kind === 'external');

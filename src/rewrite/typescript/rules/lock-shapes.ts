@@ -51,7 +51,7 @@ export function releasesLock(call: ts.CallExpression): boolean {
 }
 
 /** True if the function that releases a lock also acquires it. */
-export const isTakenInPlace = oncePerObject((release: ts.Node): boolean => {
+export const isAcquiredInSameFunction = oncePerObject((release: ts.Node): boolean => {
   if (!ts.isCallExpression(release)) return true;
   const callee = unwrap(release.expression);
   const isAcquire = (node: ts.Node): boolean =>

@@ -11,7 +11,7 @@ import { findTenantDatabases } from '../trace/tenant-pools.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
-import { findRunners } from '../trace/peers.js';
+import { findImportingServices } from '../trace/peers.js';
 import { questionId } from '../../engine/verdict.js';
 import { applicationRoots } from '../../../workspace/services.js';
 import { findUnjoinedRouter } from '../../../workspace/joins.js';
@@ -99,7 +99,7 @@ export function checkRunners({ code, verdict }: PlanState): void {
   const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);
   const runners = isApplication
     ? []
-    : findRunners(code, null).filter((runner) => findRunners(runner, null).length === 0);
+    : findImportingServices(code, null).filter((runner) => findImportingServices(runner, null).length === 0);
   if (runners.length < 2) return;
   const names = runners.map(({ context }) => `'${context.service.name}'`).join(', ');
   const needs = `Each database in which '${service.name}' writes needs the tables, and a relay of '${service.name}' for its events.`;

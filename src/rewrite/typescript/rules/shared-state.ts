@@ -3,7 +3,7 @@ import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../trace/code.js';
-import { isTakenInPlace, type StateAccess } from './lock-shapes.js';
+import { isAcquiredInSameFunction, type StateAccess } from './lock-shapes.js';
 import { describe } from '../trace/trace.js';
 import {
   CALLBACK_WRITE,
@@ -147,7 +147,7 @@ function lastingEvents(events: readonly Event[]): readonly Event[] {
     ({ access }) => access.state,
   );
   return events.flatMap((event): readonly Event[] => {
-    if (event.kind === 'release') return isTakenInPlace(event.node) ? [] : [event];
+    if (event.kind === 'release') return isAcquiredInSameFunction(event.node) ? [] : [event];
     if (event.kind !== 'access') return event === CALLBACK_WRITE ? [] : [event];
     const accesses = byState.get(event.access.state) ?? [];
     const has = (...actions: readonly StateAccess['action'][]): boolean =>

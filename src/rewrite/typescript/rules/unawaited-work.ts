@@ -2,7 +2,7 @@
 import { findEventName } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { isBesideEvents, isReliedOn } from '../trace/background.js';
+import { isIndependentOfEvents, isReliedOn } from '../trace/background.js';
 import { flowOf, type Detached } from '../trace/flow.js';
 import { rowChangeOf, tablesReadBy, normalize } from '../trace/row-changes.js';
 import {
@@ -111,7 +111,7 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
     sharesNoTable(state, query, others) &&
     !tablesOf(state, query).some((table) => events.some((name) => name.includes(table)));
   return (
-    isBesideEvents(work.node, findings) &&
+    isIndependentOfEvents(work.node, findings) &&
     others.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
     // It may be given a transaction, which has ended by then.
     !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&

@@ -53,7 +53,7 @@ export function isReliedOn(call: Level): boolean {
 }
 
 /** True if, without `call`, every event is still published and still has a write to commit with. */
-export function isBesideEvents(call: ts.Node, findings: readonly Finding[]): boolean {
+export function isIndependentOfEvents(call: ts.Node, findings: readonly Finding[]): boolean {
   return findings.every(
     ({ publish, writes }) => !leadsTo(call, publish) && writes.some((write) => !leadsTo(call, write)),
   );

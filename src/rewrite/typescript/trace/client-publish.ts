@@ -32,7 +32,7 @@ function bareClient(code: Code, written: ts.Expression): ts.Expression {
 }
 
 /** True for a condition such as `!this.channel` or `isConnected`. */
-export function asksForClient({ client }: PublishStep, condition: ts.Node): boolean {
+export function testsClientState({ client }: PublishStep, condition: ts.Node): boolean {
   const text = unwrap(client).getText();
   const isMatch = (node: ts.Node): boolean =>
     node.getText() === text ||

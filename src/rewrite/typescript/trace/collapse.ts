@@ -3,7 +3,7 @@ import { isAsync } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { isListValue } from './external-calls.js';
 import { isForEach } from './flow.js';
-import { effectsOf, isOnOwnData } from './outside-effects.js';
+import { effectsOf, isCallOnLocalValue } from './outside-effects.js';
 import { isPublish, isQuery, type Frame, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
@@ -18,7 +18,7 @@ export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpres
     step.kind !== 'await' &&
     (step.kind !== 'external' ||
       (!isAsync(step.frame.fn) &&
-        (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isOnOwnData(code, step))));
+        (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isCallOnLocalValue(code, step))));
   const isKnown = (step: Step): boolean =>
     step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
   const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));

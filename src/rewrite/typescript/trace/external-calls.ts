@@ -184,7 +184,7 @@ export function isAssertion({ expression }: ts.CallExpression): boolean {
 }
 
 /** True for `resolve(…)` of a `new Promise` that encloses the span: it lets the handler's caller continue. */
-export function answersCaller({ expression }: ts.CallExpression, frame: Frame): boolean {
+export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: Frame): boolean {
   const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
   const made = parameter.parent.parent;

@@ -106,7 +106,7 @@ function isGetOptions(options: ts.Node): boolean {
 }
 
 /** True for a call of unknown code on a local variable, such as the walk of a parsed document, that nothing shows to be asynchronous. */
-export function isOnOwnData(code: Code, step: ExternalStep): boolean {
+export function isCallOnLocalValue(code: Code, step: ExternalStep): boolean {
   const isLocal = (call: ts.Node): boolean => {
     const variable = findVariable(call, /^[\w$]*/.exec(call.getText())?.[0] ?? '');
     return variable !== null && enclosingFunction(variable) !== null && findPackage(code, call) === undefined;

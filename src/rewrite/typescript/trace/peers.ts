@@ -19,6 +19,6 @@ export function loads(code: Code, { root }: ServiceConfig): boolean {
 }
 
 /** Returns the services that import this one. */
-export const findRunners = oncePerService((code, _: null) =>
+export const findImportingServices = oncePerService((code, _: null) =>
   peersOf(code).filter((peer) => loads(peer, code.context.service)),
 );

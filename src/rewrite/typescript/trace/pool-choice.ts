@@ -6,7 +6,7 @@ import type { Code } from './code.js';
 import { bare, keyOf, originOf, packageExportOf } from './origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
 import { hasOwnName, nameOf, tokenOf } from './pool-makers.js';
-import { baseOf, countInstances, countRuns, findsRepeats, isRepeated } from './pools.js';
+import { baseOf, countInstances, countRuns, toDuplicatePoolTest, isRepeated } from './pools.js';
 import { findInSources, oncePerService } from './sources.js';
 import { fileOf } from './trace.js';
 
@@ -132,7 +132,7 @@ export function isJoinedAt(node: ts.Node): boolean {
 function isSamePool(code: Code, one: PoolInstance, other: PoolInstance): boolean {
   if (one.at === other.at || areAlternatives(one.at, other.at)) return true;
   if (sharedPoolKeyOf(code, one) !== null) return sharedPoolKeyOf(code, one) === sharedPoolKeyOf(code, other);
-  return one.at.getText() === other.at.getText() && [one.at, other.at].some(findsRepeats(code));
+  return one.at.getText() === other.at.getText() && [one.at, other.at].some(toDuplicatePoolTest(code));
 }
 
 /** Pools that probably lead to one database, such as those that a server and its worker open in the same way. */

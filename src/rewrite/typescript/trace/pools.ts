@@ -12,7 +12,7 @@ const MAX_DEPTH = 4;
 
 /** Returns the file of each connection pool that a service makes. A place that runs more than once is listed twice. */
 export const findPools = oncePerService((code, orm: OrmRewriter): readonly string[] => {
-  const isRepeat = findsRepeats(code);
+  const isRepeat = toDuplicatePoolTest(code);
   const written = sourcesOf(code)
     .flatMap(({ file, text }) => offsetsIn(text, orm).map((start) => ({ file, start })))
     .filter(({ file }) => isLoaded(code, file))
@@ -31,7 +31,7 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
  * Returns a test for a pool that another entry file has made with the same words, as a server and its worker do.
  * The two are in different processes, and without a variable in their options they name one database.
  */
-export function findsRepeats(code: Code): (node: ts.Node) => boolean {
+export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   const firstFiles = new Map<string, string>();
   return (node) => {
     const made = ts.findAncestor(node, ts.isCallOrNewExpression);
@@ -96,7 +96,7 @@ export function findClients(code: Code, className: string): readonly string[] {
     return imported === null ? `${fileOf(node)} ${base}` : 'file' in imported ? imported.file : imported.package;
   };
   const places = new Map<unknown, readonly string[]>();
-  const isRepeat = findsRepeats(code);
+  const isRepeat = toDuplicatePoolTest(code);
   const isPlace = (node: ts.Node): node is ts.NewExpression | ts.ClassLikeDeclaration =>
     ts.isNewExpression(node) || ts.isClassLike(node);
   for (const node of findInSources(code, new RegExp(className), isPlace)) {

@@ -6,7 +6,7 @@ import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 type Role = ExternalStep['role'] | null;
 
 /** Corrects a call's role in a subscriber: `response.buffer()` or a helper's own `done()` does not acknowledge the message. */
-export function roleInSubscriber(role: Role, node: ts.CallExpression, frame: Frame): Role {
+export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame: Frame): Role {
   if (role !== 'answer') return role;
   const { expression } = node;
   const owner = ts.isIdentifier(expression) ? findVariable(expression, expression.text)?.parent.parent : undefined;

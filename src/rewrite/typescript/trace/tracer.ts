@@ -3,13 +3,13 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { isBackgroundWork, isBesideEvents, leadsTo } from './background.js';
+import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
 import { findBridgeListeners } from './bridges.js';
 import { awaitedCallback, callbackKind, fillsOwnList } from './callbacks.js';
 import { findClientPublish } from './client-publish.js';
 import { Code } from './code.js';
 import { collapse } from './collapse.js';
-import { answersCaller, isSetUp, methodOf } from './external-calls.js';
+import { resolvesCallerPromise, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { findMissedEffect } from './missed-effects.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
@@ -35,7 +35,7 @@ import { useOf } from './uses.js';
 import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { asyncOptionOf, listenerKind } from './listeners.js';
-import { roleInSubscriber } from './subscriber-answers.js';
+import { resolveSubscriberRole } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
 import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
 import { checkActionCount } from './limits.js';
@@ -154,7 +154,7 @@ export class Tracer {
     if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
     const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
-    if ((isFirstWrite && !isTimer) || !isBesideEvents(node, this.findings)) return;
+    if ((isFirstWrite && !isTimer) || !isIndependentOfEvents(node, this.findings)) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
     for (const fn of [...this.listed.keys()].slice(before.listed)) this.listed.delete(fn);
@@ -219,7 +219,11 @@ export class Tracer {
   private visitQuery(chain: Chain, frame: Frame): void {
     const given = chain.links.flatMap(({ node }) => argumentsOf(node));
     // The run time defers Sequelize's hook until the real commit.
-    if (this.code.isJoined && chain.links[0].method === 'afterCommit' && isBesideEvents(chain.node, this.findings))
+    if (
+      this.code.isJoined &&
+      chain.links[0].method === 'afterCommit' &&
+      isIndependentOfEvents(chain.node, this.findings)
+    )
       return;
     const query = readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
@@ -387,8 +391,8 @@ export class Tracer {
     const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
     if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
     const role = this.isSubscriber
-      ? roleInSubscriber(usual, node, frame)
-      : answersCaller(node, frame)
+      ? resolveSubscriberRole(usual, node, frame)
+      : resolvesCallerPromise(node, frame)
         ? 'answer'
         : usual;
     const before = this.steps.length;

@@ -3,7 +3,7 @@ import type { Subscriber } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { isInside } from '../../../../editing/ast.js';
-import { askAboutResponse, checkCommitError } from '../../rules/catch-rules.js';
+import { askAboutCompensation, checkCommitError } from '../../rules/catch-rules.js';
 import { keepChoice } from '../../rules/failure-rules.js';
 import { canCommitSoFar, type PlanState } from '../../rules/plan-state.js';
 import { checkSwallowedWork } from '../../rules/swallowed-work.js';
@@ -48,7 +48,7 @@ export function checkFailures(state: PlanState, { bus, via }: Subscriber, around
       'no-inbox',
       `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error. Run 'outboxify update --write'.`,
     );
-  for (const step of steps.filter(isPublish)) askAboutResponse(state, step);
+  for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
   const isHandled = via === undefined && CATCHING_BUSES.test(bus);
   if (!isHandled && responds) checkCommitError(state);
   if (around === undefined) return checkSwallowedWork(state);
