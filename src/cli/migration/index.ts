@@ -202,7 +202,7 @@ function findTypeErrors(
   const [first, ...more] = checkNewFiles(workspace, changes, outbox);
   if (first === undefined) return [];
   const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
-  const message = `Your TypeScript rejects the generated code: ${first.replace(/\.$/, '')}${others}. Please report that, with your tsconfig.json.`;
+  const message = `Your TypeScript rejects the generated code: ${first.replace(/\.$/, '')}${others}. This is a bug of outboxify: report it with your tsconfig.json.`;
   return [{ code: 'type-errors', message }];
 }
 
