@@ -1,6 +1,8 @@
 import path from 'node:path';
 import ts from 'typescript';
 
+const repository = path.resolve(import.meta.dirname, '../..');
+
 /** The typings of packages are most of a program, so they are parsed once. */
 const typings = new Map<string, ts.SourceFile | undefined>();
 
@@ -8,6 +10,8 @@ export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
   const host = ts.createCompilerHost(options);
   return {
     ...host,
+    // The compiler remembers the first working directory that it sees, which may be that of a command run in this process.
+    getCurrentDirectory: () => repository,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors, // as in tsc
     getSourceFile(file, how) {
       if (!/\.d\.[cm]?ts$/.test(file)) return host.getSourceFile(file, how);
