@@ -10,7 +10,7 @@ import { ormRewriters } from '../dist/src/rewrite/typescript/stacks/orms.js';
 import { repeatedBuses } from '../dist/src/rewrite/typescript/stacks/repeated-clients.js';
 import { hasInboxCodemod } from '../dist/src/rewrite/typescript/stacks/supported.js';
 import { triedVersions } from '../dist/src/rewrite/typescript/stacks/tried-versions.js';
-import { hasCodeFor, hasScopeFor } from '../dist/src/generate/code/variants.js';
+import { hasCodeFor, hasScopeFor } from '../dist/src/scaffold/node/variants.js';
 
 /** Where the id does not say enough. */
 const labels = {

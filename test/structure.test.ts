@@ -4,37 +4,10 @@ import { globSync } from 'tinyglobby';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
 
-const reading = ['ir', 'frontends', 'adapters', 'analysis'];
-const code = ['generate/code', 'generate/symfony', 'generate/legacy'];
-
-/** What each folder of src/ may import, besides itself and the folders that all may. A file belongs to the deepest one. */
-const layers: Readonly<Record<string, readonly string[]>> = {
-  core: [],
-  workspace: [],
-  sql: [],
-  ir: [],
-  frontends: ['ir'],
-  adapters: [],
-  analysis: reading,
-  editing: reading,
-  // A rewrite adds routes and files of the run time, so what renders them may not depend on it.
-  rewrite: [...reading, 'editing', ...code],
-  'generate/code': [...code, 'editing'],
-  'generate/symfony': [...code, ...reading, 'editing'],
-  // The upgrade of an existing table starts from what the checks find in it.
-  'generate/set-up': [...reading, 'editing', 'rewrite', 'generate', 'check'],
-  generate: [...reading, 'editing', 'rewrite'],
-  'check/schema': [],
-  check: [...reading, 'plan'],
-  plan: [...reading, 'editing', 'rewrite', 'generate', 'check/schema'],
-  report: [],
-  prove: ['analysis', 'editing', 'plan', 'report'],
-  wizard: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'report'],
-  cli: [...reading, 'editing', 'rewrite', 'generate', 'check', 'plan', 'prove', 'report', 'wizard'],
-  'index.ts': [...reading, 'check/schema'],
-  '../codemods': ['rewrite'],
-};
-const base = ['core', 'workspace', 'sql'];
+/** The folders of src/, from the bottom up, as docs/contributing.md lists them. Each imports only from those before it. */
+const layers = (/^src\/ +(.*)$/m.exec(readFileSync('docs/contributing.md', 'utf8'))?.[1] ?? '')
+  .split(/[\s|]+/)
+  .map((folder) => `src/${folder}/`);
 
 /** The folders of the analysis. Each imports only from those before it; the files beside them may import all. */
 const analysisLayers = [
@@ -92,7 +65,7 @@ const reservedCalls: readonly { readonly text: RegExp; readonly places: RegExp; 
   },
   {
     text: /\bfetch\(/,
-    places: /^src\/check\/schema\/operations\/kafka-connect\.ts$/,
+    places: /^src\/ops\/kafka-connect\.ts$/,
     why: 'no network, but for the Kafka Connect whose address the user gives',
   },
   { text: /\beval\(|\bnew Function\(/, places: /^$/, why: 'no code is made at run time' },
@@ -109,22 +82,38 @@ const modules: readonly Module[] = globSync(['src/**/*.ts', 'codemods/**/*.ts'],
   .sort()
   .map(readModule);
 
+const ownImports = modules.flatMap(({ file, imports }) =>
+  imports
+    .filter((specifier) => specifier.startsWith('.'))
+    .map((specifier) => ({ file, target: path.posix.join(path.posix.dirname(file), specifier) })),
+);
+
 test('there are modules to look at', () => {
   expect(modules.length).toBeGreaterThan(50);
 });
 
-test('every module depends only on the layers below it', () => {
-  expect(modules.filter(({ file }) => layers[layerOf(file)] === undefined).map(({ file }) => file)).toEqual([]);
-  const violations = modules.flatMap(({ file, imports }) => {
-    const layer = layerOf(file);
-    const allowed = [layer, ...layers[layer], ...(base.includes(layer) ? base.slice(0, base.indexOf(layer)) : base)];
-    return imports
-      .filter((specifier) => specifier.startsWith('.'))
-      .map((specifier) => path.posix.join(path.posix.dirname(file), specifier))
-      .filter((target) => !allowed.some((each) => isInLayer(target, each)))
-      .map((target) => `${file} imports ${target}`);
+test('every folder imports only from those to its left in the manual', () => {
+  const rankOf = (file: string): number =>
+    /^(?:src\/index\.|codemods\/)/.test(file) ? layers.length : layers.findIndex((folder) => file.startsWith(folder));
+  expect(modules.filter(({ file }) => rankOf(file) < 0).map(({ file }) => file)).toEqual([]);
+  expect(ownImports.filter(({ file, target }) => rankOf(target) > rankOf(file))).toEqual([]);
+});
+
+test('no folders side by side import each other, at any depth', () => {
+  const edges = ownImports.flatMap(({ file, target }) => {
+    const [from, to] = [path.posix.dirname(file).split('/'), path.posix.dirname(target).split('/')];
+    const fork = from.findIndex((name, index) => name !== to[index]);
+    if (fork < 0 || fork === to.length) return [];
+    return [{ file, target, from: from.slice(0, fork + 1).join('/'), to: to.slice(0, fork + 1).join('/') }];
   });
-  expect(violations).toEqual([]);
+  const reachableFrom = (start: string): Set<string> => {
+    const seen = new Set([start]);
+    for (const folder of seen) for (const { from, to } of edges) if (from === folder) seen.add(to);
+    return seen;
+  };
+  const reachable = new Map([...new Set(edges.map(({ to }) => to))].map((folder) => [folder, reachableFrom(folder)]));
+  expect(edges.length).toBeGreaterThan(1000);
+  expect(edges.filter(({ from, to }) => reachable.get(to)?.has(from))).toEqual([]);
 });
 
 test('the analysis has no import cycle between folders, and knows a language only through its seams', () => {
@@ -184,14 +173,6 @@ test('default exports are for adapters and codemods; no file is a barrel', () =>
   ).toEqual([]);
   expect(modules.filter(({ code }) => /^export \* from\b/m.test(code)).map(({ file }) => file)).toEqual([]);
 });
-
-function isInLayer(file: string, layer: string): boolean {
-  return `${file}/`.startsWith(path.posix.join('src', layer, '/'));
-}
-
-function layerOf(file: string): string {
-  return Object.keys(layers).find((layer) => isInLayer(file, layer)) ?? file;
-}
 
 function readModule(file: string): Module {
   const source = ts.createSourceFile(file, readFileSync(file, 'utf8'), ts.ScriptTarget.Latest, false);

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { withLineEndsOf } from '../core/line-ends.js';
-import { declaredVersion, installedVersion } from '../generate/code/compiler-settings.js';
+import { declaredVersion, installedVersion } from '../scaffold/node/compiler-settings.js';
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';

@@ -1,7 +1,7 @@
 import type { Analysis } from '../analysis/analysis.js';
 import { getOrMake, oncePerObject } from '../core/memo.js';
 import { factsOf, type ProjectFacts } from '../plan/facts.js';
-import type { Figures } from '../check/schema/operations/figures.js';
+import type { Figures } from '../ops/figures.js';
 import { readEvidence } from '../workspace/evidence.js';
 import { notReadProblems } from '../plan/not-read.js';
 import { findProofs } from '../plan/proofs.js';

@@ -1,6 +1,6 @@
 import { ToolError } from '../core/errors.js';
 import { findOwnTypes } from '../plan/own-types.js';
-import type { Figures } from '../check/schema/operations/figures.js';
+import type { Figures } from '../ops/figures.js';
 import type { CommandContext } from './context.js';
 import { databaseTarget, withOperations } from './database.js';
 import type { DatabaseOptions } from './options.js';

@@ -16,8 +16,8 @@ export async function nextFirstStep(
   if (rewritable.length === 0) return "Next: write a checklist of the changes to make by hand. Run 'outboxify plan'.";
   if (!hasConfig) return "Next: detect the services and write outboxify.json. Run 'outboxify init'.";
 
-  const { hasTableCode } = await import('../generate/code/table-code.js');
-  const { hasSymfonyCode } = await import('../generate/symfony/application.js');
+  const { hasTableCode } = await import('../scaffold/node/table-code.js');
+  const { hasSymfonyCode } = await import('../scaffold/common/php-application.js');
   const { migrationAdvice } = await import('../generate/set-up/command.js');
   const all = resolveServices(workspace, config);
   const services = [...new Set(rewritable.flatMap(({ handler }) => serviceOf(all, handler.file) ?? []))];

@@ -4,7 +4,7 @@ import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { projectOf } from '../editing/project.js';
 import { findUnsupported, planJoin } from '../generate/join/plan-join.js';
 import { removeEnlist } from '../generate/join/remove-enlist.js';
-import { renderJoinFiles } from '../generate/code/join.js';
+import { renderJoinFiles } from '../scaffold/node/join.js';
 import { isJoined } from '../workspace/joins.js';
 import { isInFolder } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';

@@ -23,7 +23,7 @@ const parsed = new Map<string, ts.SourceFile>();
 
 /** A program of these texts, by their absolute paths, and of what they import from disk. */
 export function programOf(texts: ReadonlyMap<string, string>, options: ts.CompilerOptions): ts.Program {
-  // Only who proves a rewrite waits for the typings of the language.
+  // Loaded on first use: only the verification of a rewrite needs the typings of the language.
   const { getLibFiles, libFolderInMemoryPath } = createRequire(import.meta.url)('@ts-morph/common') as typeof Common;
   const inMemory = new Map([
     ...getLibFiles().map(({ fileName, text }) => [path.resolve(libFolderInMemoryPath, fileName), text] as const),

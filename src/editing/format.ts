@@ -27,7 +27,7 @@ async function formatChange(workspace: Workspace, change: Change): Promise<Chang
       if (format !== null && (await format(before)) === before) return { ...change, after: await format(after) };
     return change;
   } catch {
-    return change; // a formatter that fails must not stop a rewrite that is proved without it
+    return change; // a formatter that fails must not stop a rewrite that is verified without it
   }
 }
 

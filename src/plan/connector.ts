@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
 import type { Reason } from '../core/outcome.js';
-import { readCodeFile } from '../generate/code/language.js';
-import { readRoutes, type RouteEntry } from '../generate/code/routes.js';
+import { readCodeFile } from '../scaffold/common/language.js';
+import { readRoutes, type RouteEntry } from '../scaffold/node/routes.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { planSymfonyConnector } from './symfony-connector.js';

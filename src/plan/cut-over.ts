@@ -1,5 +1,5 @@
 import { invocation, shellWord } from '../core/invocation.js';
-import type { UnnotedChoice } from '../check/schema/operations/cut-over.js';
+import type { UnnotedChoice } from '../ops/cut-over.js';
 import { cutOverOf, type ProjectFacts } from './facts.js';
 
 /** The choices for rows without a note of their send, each with the worst that can follow. */

@@ -1,5 +1,5 @@
 import { invocation, shellWord } from '../core/invocation.js';
-import { missingRoute, writeOutsideInbox } from './code-rules.js';
+import { missingRoute, writeOutsideInbox } from '../check/code-rules.js';
 import type { ProjectFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';

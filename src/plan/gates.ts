@@ -23,9 +23,9 @@ import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
 import { isSubscribed } from './route-subscribers.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
-import type { RouteEntry } from '../generate/code/routes.js';
-import { missingTableCode } from '../generate/code/table-code.js';
-import { classFile, placedName } from '../generate/symfony/layout.js';
+import type { RouteEntry } from '../scaffold/node/routes.js';
+import { missingTableCode } from '../scaffold/node/table-code.js';
+import { classFile, placedName } from '../scaffold/common/php-layout.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */

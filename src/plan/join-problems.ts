@@ -1,10 +1,10 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import { canJoin } from '../generate/code/join.js';
+import { canJoin } from '../scaffold/node/join.js';
 import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
 import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { poolNotJoined, schemaNotNamed, type CodeRule } from './code-rules.js';
+import { poolNotJoined, schemaNotNamed, type CodeRule } from '../check/code-rules.js';
 import type { KeyedProblem } from './ratchet.js';
 
 export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {

@@ -1,9 +1,9 @@
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import { isInWhitelist, readRouteFiles } from '../generate/code/captured-routes.js';
-import { codeFile, findCodeFile } from '../generate/code/language.js';
-import { readRoutedTypes, readRoutes } from '../generate/code/routes.js';
+import { isInWhitelist, readRouteFiles } from '../scaffold/node/captured-routes.js';
+import { codeFile, findCodeFile } from '../scaffold/common/language.js';
+import { readRoutedTypes, readRoutes } from '../scaffold/node/routes.js';
 import { readServiceRecovery } from '../generate/relay/service-recovery.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';

@@ -1,7 +1,7 @@
 import type { Unresolved } from '../core/finding.js';
 import { passedOver, type ScanResult, type SkippedFile, type UnreadImport } from '../core/report.js';
 import { stackSentence, type StacksSeen, type UnsupportedStack } from '../core/stacks.js';
-import { fileNotRead, importNotRead, ormNotSupported, publishUnresolved } from './code-rules.js';
+import { fileNotRead, importNotRead, ormNotSupported, publishUnresolved } from '../check/code-rules.js';
 import type { KeyedProblem } from './ratchet.js';
 
 type NotRead = Pick<ScanResult, 'skipped' | 'unread' | 'unresolved' | 'stacks'>;

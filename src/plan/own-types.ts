@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
-import { readRouteFiles } from '../generate/code/captured-routes.js';
-import { readCodeFile } from '../generate/code/language.js';
-import { readRoutedTypes } from '../generate/code/routes.js';
+import { readRouteFiles } from '../scaffold/node/captured-routes.js';
+import { readCodeFile } from '../scaffold/common/language.js';
+import { readRoutedTypes } from '../scaffold/node/routes.js';
 import type { Workspace } from '../workspace/workspace.js';
 
 /** Returns the message types that a service has routes for. Undefined if it has none or computes some: then every row may be its own. */

@@ -1,9 +1,9 @@
 import { readMessengerRouting, type MessengerRouting } from '../analysis/messenger-settings.js';
 import type { ServiceConfig } from '../core/config.js';
 import type { Reason } from '../core/outcome.js';
-import { connectorRenames } from '../generate/code/connector.js';
-import { generatedClassName } from '../generate/symfony/application.js';
-import { readSymfonyRoutes, shortName } from '../generate/symfony/whitelist.js';
+import { connectorRenames } from '../scaffold/node/connector.js';
+import { generatedClassName } from '../scaffold/common/php-application.js';
+import { readSymfonyRoutes, shortName } from '../scaffold/symfony/whitelist.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { findRoutedMessages, type RoutedMessage } from './symfony-messages.js';

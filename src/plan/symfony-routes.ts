@@ -2,7 +2,7 @@ import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
 import { findMappingProblems } from '../rewrite/php/integration/check.js';
-import { readSymfonyRoutes, shortName } from '../generate/symfony/whitelist.js';
+import { readSymfonyRoutes, shortName } from '../scaffold/symfony/whitelist.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
 import type { MissingRoute } from './missing-routes.js';
 

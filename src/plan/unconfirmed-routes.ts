@@ -4,9 +4,9 @@ import { ts } from '../core/typescript.js';
 import { findIn, unwrap, walk } from '../editing/ast.js';
 import { projectOf, type Declared, type Project } from '../editing/project.js';
 import { findDeclaration, findReachableNodes, propertyNameOf } from '../editing/reachable.js';
-import { readRouteFiles } from '../generate/code/captured-routes.js';
-import { findCodeFile } from '../generate/code/language.js';
-import { literalOf } from '../generate/code/routes.js';
+import { readRouteFiles } from '../scaffold/node/captured-routes.js';
+import { findCodeFile } from '../scaffold/common/language.js';
+import { literalOf } from '../scaffold/node/routes.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { gateReason } from './reasons.js';
 

@@ -1,4 +1,4 @@
-import type { CodeRule } from '../plan/code-rules.js';
+import type { CodeRule } from '../check/code-rules.js';
 
 const texts = {
   'behaviour-differs': {

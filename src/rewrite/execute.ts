@@ -10,20 +10,20 @@ import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
-import { fallbacksOf, findingsOfHandler, planInbox, planRewrite } from './planner.js';
-import { provePhp } from './php/verify.js';
+import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
+import { verifyPhp } from './php/verify.js';
 import { hasTests, noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { withLessRecovery } from './typescript/recovery/plan-recovery.js';
-import { prove } from './typescript/verify.js';
+import { verifyTypescript } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
-import { changed, toChanges, type Promised } from './engine/proof.js';
+import { changed, toChanges, type Promised } from './engine/verification.js';
 import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { GAINS_ID } from './typescript/captured/finish.js';
 import { breakLongLines } from './typescript/captured/long-lines.js';
 
-/** A rewrite that is proved, or the reasons why there is none. */
+/** A rewrite that is verified, or the reasons why there is none. */
 export interface Prepared {
   readonly changes: readonly Change[];
   /** Why nothing is changed; empty when there are changes. */
@@ -44,14 +44,14 @@ export interface Prepared {
 const NEEDS_MANAGER =
   "The handler now opens a transaction and writes through its manager, so a unit test with mocked repositories fails. '--form captured' keeps such tests working.";
 
-/** Plans and proves the rewrite of a handler. Writes nothing. */
+/** Plans and verifies the rewrite of a handler. Writes nothing. */
 export async function prepareRewrite(
   input: RewriteInput,
   findings: HandlerFindings,
   to: RewriteStage,
   wishes: RewriteWishes = {},
 ): Promise<Prepared> {
-  const prepared = await prepareInAnyForm(input, findings, to, wishes);
+  const prepared = await prepareHandler(input, findings, to, wishes);
   const { file } = findings[0].handler;
   if (to !== 'dual-publish' || prepared.changes.length === 0 || isPhp(file)) return prepared;
   return {
@@ -67,43 +67,39 @@ export async function prepareRewrite(
   };
 }
 
-async function prepareInAnyForm(
+/** Prepares the rewrite. If an optional part may be why it fails, tries again without that part. */
+async function prepareHandler(
   input: RewriteInput,
   findings: HandlerFindings,
   to: RewriteStage,
   wishes: RewriteWishes,
+  context = contextFor(input, findings[0].handler.file, wishes),
 ): Promise<Prepared> {
-  const context = contextFor(input, findings[0].handler.file, wishes);
-  const attempt = async (tried: CodemodContext): Promise<Prepared> => {
-    const planned = planRewrite(findings, to, tried);
-    const first = await prepare(input, {
-      planned,
-      subject: findings[0].handler,
-      service: context.service,
-      promised: { kind: 'handler', findings, stage: to },
-      again: (analysis, workspace) =>
-        againHandler(
-          analysis,
-          findings,
-          to,
-          contextFor({ ...input, analysis, workspace }, findings[0].handler.file, wishes),
-        ),
-    });
-    const simpler = first.reasons.length === 0 ? null : withLessRecovery(planned.result, tried);
-    const second = simpler === null ? first : await attempt(simpler);
-    return second.reasons.length === 0 ? second : first;
-  };
-  const prepared = await attempt(context);
-  const failsTypes = prepared.reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
-  if (!failsTypes || prepared.codemod === dualPublishScope.id) return prepared;
-  for (const fallback of fallbacksOf(to, context)) {
-    const other = await attempt(fallback);
-    if (other.reasons.length === 0) return other;
-  }
-  return prepared;
+  const [{ handler }] = findings;
+  const planned = planRewrite(findings, to, context);
+  const first = await prepare(input, {
+    planned,
+    subject: handler,
+    service: context.service,
+    promised: { kind: 'handler', findings, stage: to },
+    again: (analysis, workspace) =>
+      againHandler(analysis, findings, to, contextFor({ ...input, analysis, workspace }, handler.file, wishes)),
+  });
+  if (first.reasons.length === 0) return first;
+  const simpler = withLessRecovery(planned.result, context) ?? withoutInferredAggregate(first, context);
+  const second = simpler === null ? first : await prepareHandler(input, findings, to, wishes, simpler);
+  return second.reasons.length === 0 ? second : first;
 }
 
-/** Plans and proves the rewrite of a subscriber. Writes nothing. */
+/** The explicit form infers the aggregate's id from names. Where its type does not fit, the event's own id does. */
+function withoutInferredAggregate({ reasons, codemod }: Prepared, context: CodemodContext): CodemodContext | null {
+  const { aggregate } = context;
+  const isInferred = codemod !== dualPublishScope.id && aggregate.infer && aggregate.id === null;
+  const failsTypes = reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
+  return isInferred && failsTypes ? { ...context, aggregate: { ...aggregate, infer: false } } : null;
+}
+
+/** Plans and verifies the rewrite of a subscriber. Writes nothing. */
 export async function prepareInbox(
   input: RewriteInput,
   subscriber: Subscriber,
@@ -176,7 +172,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   const changes = isOfPhp
     ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await format(input.workspace, plain);
-  const proof = (isOfPhp ? provePhp : prove)({
+  const verification = (isOfPhp ? verifyPhp : verifyTypescript)({
     workspace: input.workspace,
     config: input.config,
     before: input.analysis,
@@ -186,10 +182,11 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     onProgress: input.onProgress,
   });
   const reasons =
-    proof.problems.length > 0 || proof.analysis === null
-      ? proof.problems
-      : secondRun(step.again(proof.analysis, changed(input.workspace, changes)));
-  if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked: proof.typesChecked };
+    verification.problems.length > 0 || verification.analysis === null
+      ? verification.problems
+      : secondRun(step.again(verification.analysis, changed(input.workspace, changes)));
+  if (reasons.length > 0)
+    return { changes: [], reasons, codemod, followUps: [], typesChecked: verification.typesChecked };
   return {
     changes,
     reasons: [],
@@ -197,7 +194,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     answers: result.answers ?? {},
     protection: result.protection,
     followUps: [...result.followUps, ...noteUnresolvedRoute(result.unresolvedRouteIn)],
-    typesChecked: proof.typesChecked,
+    typesChecked: verification.typesChecked,
   };
 }
 
@@ -237,7 +234,7 @@ function againHandler(
   return all === null ? null : planRewrite(all, to, context);
 }
 
-/** What the next rewrite of a finding's handler would do. Planned, not proved: cheap enough for every finding of a scan. */
+/** What the next rewrite of a finding's handler would do. Planned, not verified: cheap enough for every finding of a scan. */
 export interface RewritePreview {
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
@@ -260,7 +257,7 @@ export function previewRewrite(input: RewriteInput, finding: Finding, wishes: Re
   return codemod === PLAIN_TRANSACTION ? { ...shown, needsNoOutbox: true } : shown;
 }
 
-/** What giving a subscriber its inbox would do. Planned, not proved. */
+/** What giving a subscriber its inbox would do. Planned, not verified. */
 export function previewInbox(input: RewriteInput, subscriber: Subscriber): RewritePreview {
   const { result } = planInbox(subscriber, contextFor(input, subscriber.file, {}));
   return preview(input.workspace, result, subscriber);

@@ -10,7 +10,7 @@ export type Transform = (file: FileInfo, api: API, options: Options) => Promise<
 
 /**
  * Makes a codemod run alone: `npx --no-install jscodeshift -t <this file> src/orders.service.ts`. It analyses the project around the
- * file (or `--project <dir>`) and rewrites what is at the codemod's stage in that file, proved as by the command.
+ * file (or `--project <dir>`) and rewrites what is at the codemod's stage in that file, verified as by the command.
  * What would change other files of the team, too, is reported and left alone: `outboxify rewrite` and `outboxify inbox` do that.
  */
 export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transform {

@@ -103,16 +103,6 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
   return chooseForm({ isCapturedFirst, captured, explicit, refusal: withExplicitCause }, context);
 }
 
-/** Returns the contexts to plan with, in order, after the explicit form has failed the type check. */
-export function fallbacksOf(to: RewriteStage, context: CodemodContext): readonly CodemodContext[] {
-  const { aggregate, form } = context;
-  return [
-    // Only the aggregate's id is inferred from names. Where its type does not fit, the event's own id does.
-    ...(aggregate.id === null ? [{ ...context, aggregate: { ...aggregate, infer: false } }] : []),
-    ...(to === 'dual-publish' && form === null ? [{ ...context, form: 'captured' } as const] : []),
-  ];
-}
-
 /** Returns why the captured form is better than these edits of the explicit one, or null. */
 function advantageOfCapture(
   { unresolvedRouteIn }: CodemodResult & { readonly kind: 'edits' },

@@ -7,7 +7,7 @@ import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { planPhpUndo } from './php/undo/plan-undo.js';
-import { provePhpUndo } from './php/undo/verify-undo.js';
+import { verifyPhpUndo } from './php/undo/verify-undo.js';
 import { parse } from '../editing/edits.js';
 import { isSource, projectOf } from '../editing/project.js';
 import type { RefusalCode } from './engine/reasons.js';
@@ -16,15 +16,15 @@ import { planUndo } from './typescript/undo/plan-undo.js';
 import { findRecord, hash, keptStage, undoRecords, type UndoRecord, type UndoPlan } from './engine/undo-records.js';
 import { leftover } from './typescript/undo/undo-leftovers.js';
 import { isPhp } from './engine/languages.js';
-import { changed, type UndoProof } from './engine/proof.js';
+import { changed, type UndoVerification } from './engine/verification.js';
 import { compareUndo } from './engine/scan-comparison.js';
 
 /** More files than this are not type-checked besides the changed ones. */
 const maximumImporters = 60;
 
-/** Proves an undo in memory: nothing that stays uses what goes, and scanning the result says that one handler or subscriber changed. */
-export function proveUndo(workspace: Workspace, config: Config, plan: UndoPlan): UndoProof {
-  if (isPhp(plan.record.file)) return provePhpUndo(workspace, config, plan);
+/** Verifies an undo in memory: nothing that stays uses what goes, and scanning the result says that one handler or subscriber changed. */
+export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan): UndoVerification {
+  if (isPhp(plan.record.file)) return verifyPhpUndo(workspace, config, plan);
   const { changes } = plan;
   const after = changed(workspace, changes);
   for (const { file, after: text } of changes) {
@@ -92,7 +92,12 @@ function undoCommand(workspace: Workspace, { name: short, file, stage, id }: Und
   return `'outboxify ${stage === 'inbox' ? `inbox ${shellWord(name)} --undo` : `rewrite ${shellWord(name)} --undo --to ${stage}`} --write'`;
 }
 
-function no(workspace: Workspace, code: RefusalCode, message: string, inTheWay: readonly UndoRecord[]): UndoProof {
+function no(
+  workspace: Workspace,
+  code: RefusalCode,
+  message: string,
+  inTheWay: readonly UndoRecord[],
+): UndoVerification {
   const first = newest(workspace, inTheWay);
   const commands = first.map((record) => undoCommand(workspace, record));
   const advice =

@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { planWiring } from '../../src/generate/symfony/plan-wiring.js';
-import { readSymfonyRecoveryMode } from '../../src/generate/symfony/recovery.js';
-import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/generate/symfony/whitelist.js';
+import { planWiring } from '../../src/scaffold/symfony/plan-wiring.js';
+import { readSymfonyRecoveryMode } from '../../src/scaffold/symfony/recovery.js';
+import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/scaffold/symfony/whitelist.js';
 import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
 import { openWorkspace } from '../../src/workspace/disk.js';

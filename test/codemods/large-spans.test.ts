@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { createPreview } from '../../src/cli/explain/preview.js';
 import { projectOf } from '../../src/editing/project.js';
-import { codeStyleOf } from '../../src/generate/code/code-style.js';
+import { codeStyleOf } from '../../src/scaffold/node/code-style.js';
 import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace, overlay } from '../../src/workspace/workspace.js';
 

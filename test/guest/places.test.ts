@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
-import { findBrokerVariables } from '../../src/generate/code/broker-variables.js';
-import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
-import { findOldSettings } from '../../src/generate/code/compiler-settings.js';
-import { renderDeploymentFiles } from '../../src/generate/code/deployment.js';
-import { relayBuildStep, relayEntry } from '../../src/generate/code/relay-entry.js';
-import { renderTests } from '../../src/generate/legacy/flat-tests.js';
+import { findBrokerVariables } from '../../src/scaffold/node/broker-variables.js';
+import { defaultCodeStyle } from '../../src/scaffold/node/code-style.js';
+import { findOldSettings } from '../../src/scaffold/node/compiler-settings.js';
+import { renderDeploymentFiles } from '../../src/scaffold/node/deployment.js';
+import { relayBuildStep, relayEntry } from '../../src/scaffold/node/relay-entry.js';
+import { renderTests } from '../../src/generate/update/legacy/flat-tests.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { service as template } from '../templates/render.js';

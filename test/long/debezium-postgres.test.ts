@@ -1,9 +1,9 @@
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withConnection } from '../../src/check/schema/connection.js';
-import { changeOver } from '../../src/check/schema/operations/change-over.js';
-import { replicationSlot } from '../../src/check/schema/operations/replication-slot.js';
-import { requireTable } from '../../src/check/schema/operations/table.js';
+import { changeOver } from '../../src/ops/change-over.js';
+import { replicationSlot } from '../../src/ops/replication-slot.js';
+import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
 import { isFirstDelivery } from '../../packages/runtime/src/inbox.js';

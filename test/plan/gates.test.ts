@@ -6,7 +6,7 @@ import { gateFor, nextGates } from '../../src/plan/gates.js';
 import { nextSteps, type Progress } from '../../src/plan/next.js';
 import { gateReasons } from '../../src/plan/reasons.js';
 import { isSubscription } from '../../src/plan/subscriptions.js';
-import type { Figures } from '../../src/check/schema/operations/figures.js';
+import type { Figures } from '../../src/ops/figures.js';
 import type { EvidenceRecord } from '../../src/workspace/evidence.js';
 import { facts, finding, migrated, subscriber } from './handlers.js';
 

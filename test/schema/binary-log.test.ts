@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isBefore } from '../../src/check/schema/operations/binary-log.js';
+import { isBefore } from '../../src/ops/binary-log.js';
 
 it.each([
   ['binlog.000009', 500, 'binlog.000010', 4],

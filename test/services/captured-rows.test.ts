@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
-import { sqlOperations } from '../../src/check/schema/operations/sql-operations.js';
+import { sqlOperations } from '../../src/ops/sql-operations.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import type { Delivery } from '../../packages/runtime/src/delivery.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';

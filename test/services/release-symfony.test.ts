@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { planSymfonyRecovery } from '../../src/generate/symfony/recovery.js';
+import { planSymfonyRecovery } from '../../src/scaffold/symfony/recovery.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withConnection, type Binding, type DatabaseConnection } from '../../src/check/schema/connection.js';
-import { readFigures } from '../../src/check/schema/operations/figures.js';
-import { purgeOutbox } from '../../src/check/schema/operations/purge.js';
-import { requireTable } from '../../src/check/schema/operations/table.js';
+import { readFigures } from '../../src/ops/figures.js';
+import { purgeOutbox } from '../../src/ops/purge.js';
+import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { createTables, operatedDatabases, store, type Operated } from './operated.js';
 

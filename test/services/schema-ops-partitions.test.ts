@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withConnection } from '../../src/check/schema/connection.js';
-import { countSentOutbox, purgeOutbox, type Purged } from '../../src/check/schema/operations/purge.js';
-import { requireTable } from '../../src/check/schema/operations/table.js';
+import { countSentOutbox, purgeOutbox, type Purged } from '../../src/ops/purge.js';
+import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { createTables, operatedDatabases, statuses, store, type Operated } from './operated.js';
 

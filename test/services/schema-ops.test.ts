@@ -6,7 +6,7 @@ import { runOps } from '../../src/cli/ops/index.js';
 import type { OpsOptions } from '../../src/cli/options.js';
 import type { TablesConfig } from '../../src/core/config.js';
 import { withConnection } from '../../src/check/schema/connection.js';
-import { readFigures } from '../../src/check/schema/operations/figures.js';
+import { readFigures } from '../../src/ops/figures.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import {

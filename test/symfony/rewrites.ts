@@ -4,8 +4,8 @@ import type { Config } from '../../src/core/config.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/execute.js';
 import { findingsOfHandler } from '../../src/rewrite/planner.js';
 import { recordUndo } from '../../src/rewrite/engine/undo-records.js';
-import { prepareUndo, proveUndo } from '../../src/rewrite/undo.js';
-import { renderSymfonyFiles } from '../../src/generate/symfony/place.js';
+import { prepareUndo, verifyUndo } from '../../src/rewrite/undo.js';
+import { renderSymfonyFiles } from '../../src/scaffold/symfony/place.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';
@@ -79,7 +79,7 @@ export class Shop {
   undo(name: string, stage: Target): void {
     const { workspace, config } = this.open();
     const plan = prepareUndo(workspace, config, name, [stage]);
-    const [reason] = proveUndo(workspace, config, plan).reasons;
+    const [reason] = verifyUndo(workspace, config, plan).reasons;
     if (reason !== undefined) throw new Error(reason.message);
     this.write(plan.changes);
   }

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { chooseTransports } from '../../src/generate/relay/transports.js';
-import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
-import { readTemplate } from '../../src/generate/code/files.js';
-import { chooseLeaders, leaders, leadersIn } from '../../src/generate/code/leaders.js';
-import { keepLeaders } from '../../src/generate/legacy/flat-leaders.js';
-import { withPublishers } from '../../src/generate/code/own-publishers.js';
+import { defaultCodeStyle } from '../../src/scaffold/node/code-style.js';
+import { readTemplate } from '../../src/scaffold/common/files.js';
+import { chooseLeaders, leaders, leadersIn } from '../../src/scaffold/common/leaders.js';
+import { keepLeaders } from '../../src/scaffold/legacy/flat-leaders.js';
+import { withPublishers } from '../../src/scaffold/node/own-publishers.js';
 import {
   onlyPublishers,
   publishers,
   publishersIn,
   relayTransports,
   type RelayTransport,
-} from '../../src/generate/code/publishers.js';
+} from '../../src/scaffold/node/publishers.js';
 import { renderAll } from './render.js';
 
 const routes = readTemplate('legacy/routes.ts');

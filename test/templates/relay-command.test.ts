@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
-import { onlyRouteTypes } from '../../src/generate/legacy/route-types.js';
+import { onlyRouteTypes } from '../../src/scaffold/legacy/route-types.js';
 import { temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";

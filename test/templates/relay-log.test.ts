@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
-import { readTemplate } from '../../src/generate/code/files.js';
+import { readTemplate } from '../../src/scaffold/common/files.js';
 
 it("what libraries print becomes lines of the relay's log, without the address that an error has beside it", () => {
   const { outputText } = ts.transpileModule(readTemplate('outbox/relay/log.ts'), {

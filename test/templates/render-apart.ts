@@ -1,9 +1,9 @@
 import type { ServiceConfig } from '../../src/core/config.js';
 import type { NewFile } from '../../src/core/outcome.js';
 import { defaultTables as tables } from '../../src/sql/tables.js';
-import { defaultCodeStyle } from '../../src/generate/code/code-style.js';
-import { renderWithImports } from '../../src/generate/code/place.js';
-import { renderRelayFiles, type RelayPlan } from '../../src/generate/code/relay-files.js';
+import { defaultCodeStyle } from '../../src/scaffold/node/code-style.js';
+import { renderWithImports } from '../../src/scaffold/node/place.js';
+import { renderRelayFiles, type RelayPlan } from '../../src/scaffold/node/relay-files.js';
 import { service as ledger } from './render.js';
 
 /** Outbox, inbox, relay and their checks, with the run time in a folder of its own. */

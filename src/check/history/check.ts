@@ -1,6 +1,6 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Problem } from '../../core/problem.js';
-import { indexInTransaction, indexNotSure, migrationNotRead } from '../../plan/code-rules.js';
+import { indexInTransaction, indexNotSure, migrationNotRead } from '../code-rules.js';
 import { createStatements } from '../../sql/create.js';
 import type { SchemaRule } from '../schema/rule.js';
 import { rulesOnTables } from '../schema/rules.js';
@@ -11,7 +11,7 @@ import { builderFor } from './builders/registry.js';
 import { follow, type Migration, type Outcome } from './follow.js';
 import { historiesOf, maker, type History } from './histories.js';
 import { inOrder, type MigrationFile } from './order.js';
-import { readScript } from './script/read.js';
+import { readScript } from './read-script.js';
 import { broughtAlong, filesFor, loadScript, scriptOf } from './sources.js';
 import { readSql } from './sql/read.js';
 import { isInTransaction, TRANSACTIONS_OFF } from './transactions.js';

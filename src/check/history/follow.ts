@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../../core/config.js';
 import type { Problem } from '../../core/problem.js';
-import { indexInTransaction, indexNotSure, migrationNotRead } from '../../plan/code-rules.js';
+import { indexInTransaction, indexNotSure, migrationNotRead } from '../code-rules.js';
 import { checkTable } from '../schema/check.js';
 import { tableMissing } from '../schema/rules/table-missing.js';
 import { specFor, type Dialect, type TableRole } from '../../sql/tables.js';

@@ -7,7 +7,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationFile } from './order.js';
 import { readPhp } from './php/facts.js';
 import type { ProjectFiles } from './script/files.js';
-import type { Script } from './script/read.js';
+import type { Script } from './read-script.js';
 
 export function scriptOf(file: string, text: string): Script {
   return { facts: file.endsWith('.php') ? readPhp(file, text) : readFacts(file, parseScript(file, text)), text };

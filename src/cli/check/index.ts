@@ -9,7 +9,7 @@ import { modelProblems } from '../../check/history/models/check.js';
 import { findOutboxQueries, outboxProblems } from '../../check/outboxes/check.js';
 import type { OutboxQuery } from '../../check/outboxes/queries.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
-import { codeRules, newDualWrite } from '../../plan/code-rules.js';
+import { codeRules, newDualWrite } from '../../check/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
 import { joinProblems } from '../../plan/join-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';

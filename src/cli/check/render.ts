@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
-import { codeRules } from '../../plan/code-rules.js';
+import { codeRules } from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import { proofRules } from '../../prove/rules.js';
 import type { Annotation } from '../../report/annotation.js';

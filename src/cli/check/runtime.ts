@@ -3,13 +3,13 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { invocation } from '../../core/invocation.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
-import { runtimeEdited, runtimeOutdated, type CodeRule } from '../../plan/code-rules.js';
+import { runtimeEdited, runtimeOutdated, type CodeRule } from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import { generatedFile, readGenerated, tablesOf } from '../../workspace/generated.js';
 import { isRuntimeCode, isSettingsFile } from '../../workspace/layout.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
-import { withSettings } from '../../generate/code/settings.js';
+import { withSettings } from '../../scaffold/node/settings.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
 import { renderAgain } from '../../generate/update/render.js';
 

@@ -4,10 +4,10 @@ import { brokerFindingOf, type Finding, type Subscriber } from '../../core/findi
 import { shellWord } from '../../core/invocation.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { RewriteVerdict } from '../../report/json.js';
-import { planCompiler } from '../../generate/code/raise-target.js';
-import { hasSymfonyCode } from '../../generate/symfony/application.js';
-import { classFile } from '../../generate/symfony/layout.js';
-import { hasCodeFor } from '../../generate/code/variants.js';
+import { planCompiler } from '../../scaffold/node/raise-target.js';
+import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
+import { classFile } from '../../scaffold/common/php-layout.js';
+import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -17,9 +17,9 @@ import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
-import { planEntry } from '../../generate/code/entry.js';
-import { tableExports, hasTableCode, missingTableCode } from '../../generate/code/table-code.js';
-import { outboxLanguage, extensionOf } from '../../generate/code/language.js';
+import { planEntry } from '../../scaffold/node/entry.js';
+import { tableExports, hasTableCode, missingTableCode } from '../../scaffold/node/table-code.js';
+import { outboxLanguage, extensionOf } from '../../scaffold/common/language.js';
 
 /** What the next rewrite of a finding's handler would do. */
 export interface Preview extends RewriteVerdict {
@@ -255,8 +255,8 @@ async function addNodeCode(
   const missing = services.filter((service) => hasCodeFor(service) && !hasTableCode(workspace, service, role));
   if (missing.length === 0) return workspace;
   const [{ renderInboxFiles, renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
-    import('../../generate/code/place.js'),
-    import('../../generate/code/code-style.js'),
+    import('../../scaffold/node/place.js'),
+    import('../../scaffold/node/code-style.js'),
   ]);
   const files = missing.flatMap((service) =>
     (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)(service, tables, codeStyleOf(workspace, service)),

@@ -1,5 +1,5 @@
 import { outboxRules } from '../../check/outboxes/rules.js';
-import { codeRules } from '../../plan/code-rules.js';
+import { codeRules } from '../../check/code-rules.js';
 import { gateReasons } from '../../plan/reasons.js';
 import { proofRules } from '../../prove/rules.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';

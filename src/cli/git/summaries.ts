@@ -1,4 +1,4 @@
-import type { CutOverResult } from '../../check/schema/operations/cut-over.js';
+import type { CutOverResult } from '../../ops/cut-over.js';
 import { version } from '../../workspace/package.js';
 import { quoteProse, type Description, type Quote } from './description.js';
 

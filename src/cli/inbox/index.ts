@@ -24,7 +24,7 @@ import { progressPrinter } from '../progress-line.js';
 import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
 import { wantsCommit } from '../git/flags.js';
-import { earlierConsumerNotes } from './earlier-consumer.js';
+import { earlierConsumerNotes } from '../rewrite/earlier-consumer.js';
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {

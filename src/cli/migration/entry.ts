@@ -1,9 +1,9 @@
 import { findEventName, isForOutbox } from '../../core/finding.js';
-import { planEntry, withRouteSection } from '../../generate/code/entry.js';
-import { joinExports } from '../../generate/code/join.js';
-import { recoveryExports } from '../../generate/code/recovery.js';
-import { routeStem } from '../../generate/code/route-file.js';
-import { hasTableCode, tableExports } from '../../generate/code/table-code.js';
+import { planEntry, withRouteSection } from '../../scaffold/node/entry.js';
+import { joinExports } from '../../scaffold/node/join.js';
+import { recoveryExports } from '../../scaffold/node/recovery.js';
+import { routeStem } from '../../scaffold/node/route-file.js';
+import { hasTableCode, tableExports } from '../../scaffold/node/table-code.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';

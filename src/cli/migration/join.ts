@@ -1,6 +1,6 @@
 import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin } from '../../generate/code/join.js';
-import { findCodeFile } from '../../generate/code/language.js';
+import { canJoin } from '../../scaffold/node/join.js';
+import { findCodeFile } from '../../scaffold/common/language.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin } from '../join.js';

@@ -1,7 +1,7 @@
-import { supports } from '../../generate/code/api-level.js';
-import { joinExports } from '../../generate/code/join.js';
-import { renderRecoveryFiles } from '../../generate/code/recovery.js';
-import { hasTableCode } from '../../generate/code/table-code.js';
+import { supports } from '../../scaffold/api-level.js';
+import { joinExports } from '../../scaffold/node/join.js';
+import { renderRecoveryFiles } from '../../scaffold/node/recovery.js';
+import { hasTableCode } from '../../scaffold/node/table-code.js';
 import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
 import { isExported } from '../../workspace/entry.js';
 

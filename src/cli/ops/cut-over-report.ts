@@ -1,9 +1,4 @@
-import {
-  sortBacklog,
-  type Backlog,
-  type CutOverPlan,
-  type CutOverResult,
-} from '../../check/schema/operations/cut-over.js';
+import { sortBacklog, type Backlog, type CutOverPlan, type CutOverResult } from '../../ops/cut-over.js';
 import { unnotedTexts } from '../../plan/cut-over.js';
 import { outcomeOf, type OpsRun } from './index.js';
 

@@ -1,7 +1,7 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import type { CutOverResult } from '../../check/schema/operations/cut-over.js';
-import type { OutboxOperations } from '../../check/schema/operations/operations.js';
+import type { CutOverResult } from '../../ops/cut-over.js';
+import type { OutboxOperations } from '../../ops/operations.js';
 import { serviceFacts } from '../../plan/facts.js';
 import { printable } from '../../report/text.js';
 import { displayName } from '../../sql/identifiers.js';

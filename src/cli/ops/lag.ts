@@ -1,5 +1,5 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import type { CappedCount } from '../../check/schema/operations/figures.js';
+import type { CappedCount } from '../../ops/figures.js';
 import { printable } from '../../report/text.js';
 import type { OpsRun } from './index.js';
 

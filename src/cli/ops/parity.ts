@@ -1,13 +1,13 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
-import type { Operations } from '../../check/schema/operations/operations.js';
+import type { Operations } from '../../ops/operations.js';
 import {
   compareParity,
   type ConsumerParity,
   type Sighting,
   type StoredEvent,
   type TypeParity,
-} from '../../check/schema/operations/parity.js';
+} from '../../ops/parity.js';
 import { resolveServices } from '../../workspace/services.js';
 import { withOperations } from '../database.js';
 import { analyseProject } from '../analyse.js';

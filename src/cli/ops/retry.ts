@@ -1,6 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import type { RetrySelection } from '../../check/schema/operations/failed.js';
+import type { RetrySelection } from '../../ops/failed.js';
 import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops retry <id…> | --type | --all`: failed messages become pending again, with all their attempts. */

@@ -1,7 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
-import type { Receipt, StoredMessage } from '../../check/schema/operations/show.js';
+import type { Receipt, StoredMessage } from '../../ops/show.js';
 import type { OpsRun } from './index.js';
 import { assertUuid } from './retry.js';
 

@@ -1,7 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation, shellWord } from '../../core/invocation.js';
-import { runtimeOutdated } from '../../plan/code-rules.js';
+import { runtimeOutdated } from '../../check/code-rules.js';
 import { withoutOwnStatements } from '../../prove/compare.js';
 import { findErrorLines } from '../../prove/error-lines.js';
 import { runPasses, type Pass, type PassKind, type Trial } from '../../prove/passes.js';

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
-import type { Backlog } from '../../check/schema/operations/cut-over.js';
+import type { Backlog } from '../../ops/cut-over.js';
 import { findOwnTypes } from '../../plan/own-types.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import { count } from '../../report/figures.js';

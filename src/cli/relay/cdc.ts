@@ -6,7 +6,7 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { printable } from '../../report/text.js';
-import { connectorNames, renderConnectorFiles } from '../../generate/code/connector.js';
+import { connectorNames, renderConnectorFiles } from '../../scaffold/node/connector.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';

@@ -3,7 +3,7 @@ import type { Reason } from '../../core/outcome.js';
 import { describeSubscriber, inboxRemedy } from '../../plan/gates.js';
 import { toMissingIdReason, type MissingId } from '../../plan/missing-ids.js';
 import { isSubscribed } from '../../plan/route-subscribers.js';
-import type { RouteEntry } from '../../generate/code/routes.js';
+import type { RouteEntry } from '../../scaffold/node/routes.js';
 
 /**
  * What stands against a relay: it delivers each event a second time next to the legacy publish, so every subscriber of

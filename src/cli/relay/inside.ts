@@ -1,9 +1,9 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import { planRelaySetting } from '../../generate/code/recovery.js';
+import { planRelaySetting } from '../../scaffold/node/recovery.js';
 import { readServiceRecovery, type ServiceRecovery } from '../../generate/relay/service-recovery.js';
-import { planRelayMode } from '../../generate/symfony/recovery.js';
+import { planRelayMode } from '../../scaffold/symfony/recovery.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import type { CommandContext } from '../context.js';
 import { saveChanges } from '../git/save.js';

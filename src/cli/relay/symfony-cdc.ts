@@ -1,10 +1,10 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { planSymfonyConnector } from '../../plan/symfony-connector.js';
-import { connectorNames } from '../../generate/code/connector.js';
-import { connectorClasses } from '../../generate/symfony/optional-parts.js';
-import { placeClasses } from '../../generate/symfony/place.js';
-import { readSymfonyRecoveryMode } from '../../generate/symfony/recovery.js';
+import { connectorNames } from '../../scaffold/node/connector.js';
+import { connectorClasses } from '../../scaffold/symfony/optional-parts.js';
+import { placeClasses } from '../../scaffold/symfony/place.js';
+import { readSymfonyRecoveryMode } from '../../scaffold/symfony/recovery.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';

@@ -11,12 +11,12 @@ import { isSubscribed, readServiceRoutes } from '../../plan/route-subscribers.js
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { hasSymfonyCode, outboxNamespace } from '../../generate/symfony/application.js';
-import { renderSymfonyRelay } from '../../generate/symfony/place.js';
-import { planRelayMode } from '../../generate/symfony/recovery.js';
-import { readSymfonyRoutes } from '../../generate/symfony/whitelist.js';
-import { classFile, readClass } from '../../generate/symfony/layout.js';
-import { symfonyRelayParts, testClasses } from '../../generate/symfony/optional-parts.js';
+import { hasSymfonyCode, outboxNamespace } from '../../scaffold/common/php-application.js';
+import { renderSymfonyRelay } from '../../scaffold/symfony/place.js';
+import { planRelayMode } from '../../scaffold/symfony/recovery.js';
+import { readSymfonyRoutes } from '../../scaffold/symfony/whitelist.js';
+import { classFile, readClass } from '../../scaffold/common/php-layout.js';
+import { symfonyRelayParts, testClasses } from '../../scaffold/symfony/optional-parts.js';
 import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';

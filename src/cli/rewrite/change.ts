@@ -2,7 +2,7 @@ import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import { prepareUndo, proveUndo } from '../../rewrite/undo.js';
+import { prepareUndo, verifyUndo } from '../../rewrite/undo.js';
 import { rememberCheckout } from '../../workspace/branches.js';
 import { currentBranch, isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
@@ -19,7 +19,7 @@ import type { Job } from './job.js';
 import { noteLines } from './notes.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
-import { removedConsumerNotes } from '../inbox/earlier-consumer.js';
+import { removedConsumerNotes } from './earlier-consumer.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
 export async function runJob(context: CommandContext, options: ChangeOptions, job: Job): Promise<ExitCode> {
@@ -57,13 +57,14 @@ export async function undoChange(
   context.out.progress('Preparing and checking the undo…');
   const plan = prepareUndo(context.workspace, context.config, wanted, stages);
   const { record } = plan;
-  const proof = proveUndo(context.workspace, context.config, plan);
+  const verification = verifyUndo(context.workspace, context.config, plan);
   context.out.progress(null);
-  if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
+  if (verification.reasons.length > 0)
+    return report(context, options, { outcome: refused(verification.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
   const changes = [...plan.changes, ...(writes ? recordSupportFiles(context, plan.changes) : [])];
   const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record));
-  const notes = typeNotes(proof.typesChecked, changes);
+  const notes = typeNotes(verification.typesChecked, changes);
   if (record.stage === 'inbox')
     notes.push(
       `'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`,

@@ -1,10 +1,10 @@
 import { findConnectorTypes } from '../../plan/connector.js';
 import { forUsualColumns, withConnection } from '../../check/schema/connection.js';
-import { watchConnector } from '../../check/schema/operations/change-over.js';
-import { requireTable } from '../../check/schema/operations/table.js';
-import { connectorNames } from '../../generate/code/connector.js';
-import { findCodeFile } from '../../generate/code/language.js';
-import { hasSymfonyRelay } from '../../generate/symfony/recovery.js';
+import { watchConnector } from '../../ops/change-over.js';
+import { requireTable } from '../../ops/table.js';
+import { connectorNames } from '../../scaffold/node/connector.js';
+import { findCodeFile } from '../../scaffold/common/language.js';
+import { hasSymfonyRelay } from '../../scaffold/symfony/recovery.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget } from '../database.js';
 import type { StatusOptions } from '../options.js';

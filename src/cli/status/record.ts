@@ -1,6 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import { displayName } from '../../sql/identifiers.js';
-import type { Figures, OutboxFigures } from '../../check/schema/operations/figures.js';
+import type { Figures, OutboxFigures } from '../../ops/figures.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import type { CommandContext } from '../context.js';
 import { saveChanges } from '../git/save.js';

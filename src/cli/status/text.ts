@@ -2,7 +2,7 @@ import { distinctRoutes } from '../../plan/missing-routes.js';
 import { bearsCopies } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
-import type { Figures } from '../../check/schema/operations/figures.js';
+import type { Figures } from '../../ops/figures.js';
 import {
   connectorProblem,
   cutOverOf,
@@ -33,7 +33,7 @@ import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
-import { placedName } from '../../generate/symfony/layout.js';
+import { placedName } from '../../scaffold/common/php-layout.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {

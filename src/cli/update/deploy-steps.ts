@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import { describeStampRisk } from '../../generate/symfony/stamp-risk.js';
+import { describeStampRisk } from '../../scaffold/symfony/stamp-risk.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Description, Quote } from '../git/description.js';

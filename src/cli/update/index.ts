@@ -21,9 +21,9 @@ import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../generate/update/plan.js';
 import { followCreatedFiles } from '../../generate/update/undo-records.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { findPackageUpgrade } from '../../generate/code/package-limits.js';
+import { findPackageUpgrade } from '../../scaffold/node/package-limits.js';
 import { sharesRuntime } from '../../workspace/layout.js';
-import { findOtherKind } from '../../generate/code/runtime-kind.js';
+import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
 
 /** A run time that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
 const REFUSALS = ['runtime-edited', 'not-movable'];

@@ -2,16 +2,16 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin, joinExports } from '../../generate/code/join.js';
+import { canJoin, joinExports } from '../../scaffold/node/join.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin, removeEnlistCalls } from '../join.js';
 import type { UpdatePlan } from '../../generate/update/plan.js';
 import { recordFiles } from '../../generate/update/record.js';
-import { planEntry } from '../../generate/code/entry.js';
+import { planEntry } from '../../scaffold/node/entry.js';
 import { joinPath } from '../../workspace/paths.js';
-import { findFilesBelow } from '../../generate/legacy/api-level.js';
+import { findFilesBelow } from '../../scaffold/legacy/api-level.js';
 
 const WHAT_CHANGES =
   "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.";

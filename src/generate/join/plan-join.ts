@@ -3,7 +3,7 @@ import type { Config, ServiceConfig } from '../../core/config.js';
 import { groupBy } from '../../core/group.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { contextFor } from '../../rewrite/engine/context.js';
-import { toChanges } from '../../rewrite/engine/proof.js';
+import { toChanges } from '../../rewrite/engine/verification.js';
 import { guarded } from '../../rewrite/engine/refusal.js';
 import { Verdict } from '../../rewrite/engine/verdict.js';
 import { ScopeEdits } from '../../rewrite/typescript/captured/scope-edits.js';

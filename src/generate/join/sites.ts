@@ -15,9 +15,9 @@ import {
 } from '../../rewrite/typescript/trace/pool-makers.js';
 import { findInSources } from '../../rewrite/typescript/trace/sources.js';
 import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
-import { outboxLanguage } from '../code/language.js';
+import { outboxLanguage } from '../../scaffold/common/language.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { forOldTypeorm, hasOldTypeorm } from '../code/old-typeorm.js';
+import { forOldTypeorm, hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';
 
 /** Where a service makes its pool. */
 export type Site =

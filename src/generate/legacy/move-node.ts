@@ -8,15 +8,15 @@ import { withoutLintHeader } from '../../editing/lint-header.js';
 import { isSource, projectOf } from '../../editing/project.js';
 import { isAsRecorded, withLf } from '../../editing/same-code.js';
 import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
-import { codeStyleOf } from '../code/code-style.js';
-import { hasScope } from '../code/delivery.js';
-import { entryFile, planEntry, withRouteSection, type Exported } from '../code/entry.js';
-import { hasTemplate } from '../code/files.js';
-import { joinExports } from '../code/join.js';
-import { specifierInLayout, withoutExtension } from '../code/layout.js';
-import { renderRoutesFile } from '../code/place.js';
-import { sharersOf } from '../code/runtime-kind.js';
-import { hasTableCode, tableExports } from '../code/table-code.js';
+import { codeStyleOf } from '../../scaffold/node/code-style.js';
+import { hasScope } from '../../scaffold/node/delivery.js';
+import { entryFile, planEntry, withRouteSection, type Exported } from '../../scaffold/node/entry.js';
+import { hasTemplate } from '../../scaffold/common/files.js';
+import { joinExports } from '../../scaffold/node/join.js';
+import { specifierInLayout, withoutExtension } from '../../scaffold/node/layout.js';
+import { renderRoutesFile } from '../../scaffold/node/place.js';
+import { sharersOf } from '../../scaffold/node/runtime-kind.js';
+import { hasTableCode, tableExports } from '../../scaffold/node/table-code.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import {
   isRuntimeFile,
@@ -41,7 +41,7 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
-import { findDatabaseName } from '../code/settings.js';
+import { findDatabaseName } from '../../scaffold/node/settings.js';
 import { withoutRouteTypes } from './move-routes.js';
 import { planUpdate, type UpdatePlan } from '../update/plan.js';
 import { editUndoRecords } from '../update/undo-records.js';

@@ -2,7 +2,7 @@ import { applyEdits } from '../../core/edit.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { parse } from '../../editing/edits.js';
-import { readTemplate } from '../code/files.js';
+import { readTemplate } from '../../scaffold/common/files.js';
 
 /** How releases wrote the type of a Nest token. */
 const RELEASED_TOKEN = 'abstract new (...args: never[]) => unknown';

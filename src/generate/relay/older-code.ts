@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
-import { isWhitelist } from '../code/captured-routes.js';
+import { isWhitelist } from '../../scaffold/node/captured-routes.js';
 import { readGenerated } from '../../workspace/generated.js';
 import type { Project } from '../project.js';
 import { planUpdate } from '../update/plan.js';

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import type { RouteEntry } from '../code/routes.js';
+import type { RouteEntry } from '../../scaffold/node/routes.js';
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { librariesOf } from '../../workspace/prisma.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';

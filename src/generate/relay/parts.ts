@@ -1,8 +1,8 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
-import type { AppModule } from '../code/app-module.js';
-import { relayFrame } from '../code/relay-files.js';
-import { relayParts } from '../code/relay-parts.js';
+import type { AppModule } from '../../scaffold/node/app-module.js';
+import { relayFrame } from '../../scaffold/node/relay-files.js';
+import { relayParts } from '../../scaffold/node/relay-parts.js';
 
 /** Returns what `--with` takes for a Node service. */
 export function possibleParts(service: ServiceConfig, appModule: AppModule | null): readonly string[] {

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { publishers, publishersIn, type RelayTransport } from '../code/publishers.js';
+import { publishers, publishersIn, type RelayTransport } from '../../scaffold/node/publishers.js';
 import { ownSources } from './order.js';
 
 /** A setting of a Kafka producer that no row holds, so the relay's producer needs it too. */

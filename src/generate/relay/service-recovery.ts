@@ -1,12 +1,12 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { isOfTests } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { readRouteFiles } from '../code/captured-routes.js';
-import { readCodeFile } from '../code/language.js';
-import { isRecovered, readRecovery, type Recovery } from '../code/recovery.js';
-import { findParts } from '../code/relay-parts.js';
-import { readRoutes } from '../code/routes.js';
-import { needsSymfonyCutOver, readSymfonyRecoveryMode } from '../symfony/recovery.js';
+import { readRouteFiles } from '../../scaffold/node/captured-routes.js';
+import { readCodeFile } from '../../scaffold/common/language.js';
+import { isRecovered, readRecovery, type Recovery } from '../../scaffold/node/recovery.js';
+import { findParts } from '../../scaffold/node/relay-parts.js';
+import { readRoutes } from '../../scaffold/node/routes.js';
+import { needsSymfonyCutOver, readSymfonyRecoveryMode } from '../../scaffold/symfony/recovery.js';
 
 /** The recovery of a service in either language. `needsCutOver` also covers rows that recovery leaves pending. */
 export interface ServiceRecovery extends Recovery {

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
-import { publishers, relayTransports, serves, type RelayTransport } from '../code/publishers.js';
-import type { RouteEntry } from '../code/routes.js';
+import { publishers, relayTransports, serves, type RelayTransport } from '../../scaffold/node/publishers.js';
+import type { RouteEntry } from '../../scaffold/node/routes.js';
 import { toObject } from '../../workspace/json.js';
 import { foldersUp } from '../../workspace/paths.js';
 import { manifestIn } from '../../workspace/style-tools.js';

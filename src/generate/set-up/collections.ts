@@ -18,8 +18,8 @@ import { codeBeside, inTheWay, withNewNames } from './code.js';
 import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { composesReplicaSet } from '../../workspace/compose.js';
-import { hasTableCode } from '../code/table-code.js';
-import { withSettings } from '../code/settings.js';
+import { hasTableCode } from '../../scaffold/node/table-code.js';
+import { withSettings } from '../../scaffold/node/settings.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {

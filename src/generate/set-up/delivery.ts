@@ -7,10 +7,10 @@ import { kindOf } from '../../check/schema/column-kinds.js';
 import type { NewTable } from '../../sql/create.js';
 import { deliveryColumn } from '../../sql/tables.js';
 import { addition } from '../../check/schema/upgrade/columns.js';
-import { hasScope, upgradeCommand } from '../code/delivery.js';
-import { hasScopeFor } from '../code/variants.js';
+import { hasScope, upgradeCommand } from '../../scaffold/node/delivery.js';
+import { hasScopeFor } from '../../scaffold/node/variants.js';
 import type { MigrationRequest } from './plan.js';
-import { hasTableCode } from '../code/table-code.js';
+import { hasTableCode } from '../../scaffold/node/table-code.js';
 
 /** Whether the service has a store that was written for a table without the column `delivery`. */
 export function hasOlderCode({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): boolean {

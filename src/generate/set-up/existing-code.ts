@@ -1,5 +1,5 @@
 import type { Reason } from '../../core/outcome.js';
-import { hasScope } from '../code/delivery.js';
+import { hasScope } from '../../scaffold/node/delivery.js';
 import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
@@ -7,8 +7,8 @@ import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
-import { findFilesBelow } from '../legacy/api-level.js';
-import { classFile, readClass, type Placed } from '../symfony/layout.js';
+import { findFilesBelow } from '../../scaffold/legacy/api-level.js';
+import { classFile, readClass, type Placed } from '../../scaffold/common/php-layout.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** The changes of `migration`, and the record of the generated code after them. */

@@ -11,8 +11,8 @@ import { qualifiedFor, tableName } from '../../sql/identifiers.js';
 import { isLive, type LiveTable, type MissingTable } from '../../check/schema/live.js';
 import { rotationOf } from '../../sql/partitions.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
-import { hasScope } from '../code/delivery.js';
-import { hasScopeFor } from '../code/variants.js';
+import { hasScope } from '../../scaffold/node/delivery.js';
+import { hasScopeFor } from '../../scaffold/node/variants.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeBeside, inTheWay, withNewNames, withoutTrace } from './code.js';
@@ -22,7 +22,7 @@ import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, up
 import { refusedOptions } from './refusals.js';
 import { chooseStack } from './stack.js';
 import { planUpgrade } from './upgrade.js';
-import { hasTableCode } from '../code/table-code.js';
+import { hasTableCode } from '../../scaffold/node/table-code.js';
 
 export interface MigrationRequest {
   readonly workspace: Workspace;

@@ -2,16 +2,16 @@ import path from 'node:path';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { planTableSettings } from '../symfony/settings.js';
-import { hasSymfonyCode, outboxNamespace } from '../symfony/application.js';
-import { describeStampRisk } from '../symfony/stamp-risk.js';
+import { planTableSettings } from '../../scaffold/common/php-settings.js';
+import { hasSymfonyCode, outboxNamespace } from '../../scaffold/common/php-application.js';
+import { describeStampRisk } from '../../scaffold/symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
-import { getsRecovery } from '../symfony/place.js';
-import { planWiring } from '../symfony/plan-wiring.js';
+import { getsRecovery } from '../../scaffold/symfony/place.js';
+import { planWiring } from '../../scaffold/symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
-import { supports } from '../code/api-level.js';
+import { supports } from '../../scaffold/api-level.js';
 
 interface Checked {
   /** Edits of the project's own configuration. */

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
-import { findPackageObstacle } from '../code/package-limits.js';
-import { hasCodeFor } from '../code/variants.js';
+import { findPackageObstacle } from '../../scaffold/node/package-limits.js';
+import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { editJson, parseLooseJson, toObject } from '../../workspace/json.js';
 import { version } from '../../workspace/package.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { UsageError } from '../../core/errors.js';
-import { findTsconfig } from '../code/compiler-settings.js';
-import { globPattern } from '../code/glob.js';
-import { outboxLanguage } from '../code/language.js';
+import { findTsconfig } from '../../scaffold/node/compiler-settings.js';
+import { globPattern } from '../../scaffold/node/glob.js';
+import { outboxLanguage } from '../../scaffold/common/language.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { readManifest } from '../../workspace/libraries.js';
 import { joinPath } from '../../workspace/paths.js';

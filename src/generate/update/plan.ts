@@ -6,9 +6,9 @@ import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
-import { isWhitelist, readRouteFiles } from '../code/captured-routes.js';
-import { readCodeFile } from '../code/language.js';
-import { publishers, publishersIn, relayTransports } from '../code/publishers.js';
+import { isWhitelist, readRouteFiles } from '../../scaffold/node/captured-routes.js';
+import { readCodeFile } from '../../scaffold/common/language.js';
+import { publishers, publishersIn, relayTransports } from '../../scaffold/node/publishers.js';
 import { hasFirstPackage, packCommand } from '../../workspace/runtime-package.js';
 import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
@@ -18,10 +18,10 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
 import { renderAgain } from './render.js';
-import { planWiring } from '../symfony/plan-wiring.js';
-import { sharersOf } from '../code/runtime-kind.js';
-import { withSettings } from '../code/settings.js';
-import { findInlineDatabase, withoutInlineDatabase } from '../legacy/inline-settings.js';
+import { planWiring } from '../../scaffold/symfony/plan-wiring.js';
+import { sharersOf } from '../../scaffold/node/runtime-kind.js';
+import { withSettings } from '../../scaffold/node/settings.js';
+import { findInlineDatabase, withoutInlineDatabase } from '../../scaffold/legacy/inline-settings.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {

@@ -4,7 +4,7 @@ import type { NewFile } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { API_LEVEL, readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { detectApiLevel } from '../legacy/api-level.js';
+import { detectApiLevel } from '../../scaffold/legacy/api-level.js';
 
 /** Files that a command writes for a service, as the formatter leaves them. */
 interface Written {

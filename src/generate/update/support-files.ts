@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { hasTemplate } from '../code/files.js';
+import { hasTemplate } from '../../scaffold/common/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
 import { hasPackageFile } from '../../workspace/package.js';
 import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';

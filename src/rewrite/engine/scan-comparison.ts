@@ -2,7 +2,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
-import type { Promised } from './proof.js';
+import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
 import type { UndoRecord } from './undo-records.js';
 

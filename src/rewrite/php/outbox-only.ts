@@ -30,7 +30,7 @@ import { isThroughPort } from './scoped/ports.js';
 import { planScoped } from './scoped/dual-publish.js';
 import { planQuiet } from './quiet/dual-publish.js';
 import { canHoldCommits } from './rules/run-time.js';
-import { supports } from '../../generate/code/api-level.js';
+import { supports } from '../../scaffold/api-level.js';
 import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =

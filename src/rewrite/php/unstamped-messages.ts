@@ -12,8 +12,8 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import { symfonyLayout } from '../../workspace/layout.js';
-import { settingFile } from '../../generate/legacy/symfony/flat.js';
-import { readClass, type Placed } from '../../generate/symfony/layout.js';
+import { settingFile } from '../../scaffold/legacy/flat-php.js';
+import { readClass, type Placed } from '../../scaffold/common/php-layout.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;

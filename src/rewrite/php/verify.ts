@@ -5,12 +5,19 @@ import type { RefusalCode } from '../engine/reasons.js';
 import { findAll, isCall, nameOf } from './source/nodes.js';
 import { parseFile } from './source/project.js';
 import { isPhp } from '../engine/languages.js';
-import { changed, type Promised, type Proof, type ProofInput } from '../engine/proof.js';
+import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
 import { compareRewrite } from '../engine/scan-comparison.js';
 import { checkSyntax } from './source/syntax-check.js';
 
 /** Verifies a PHP rewrite in memory: it parses, passes `php -l`, loses no call, and a scan shows what was promised. */
-export function provePhp({ workspace, config, before, changes, promised, onProgress }: ProofInput): Proof {
+export function verifyPhp({
+  workspace,
+  config,
+  before,
+  changes,
+  promised,
+  onProgress,
+}: VerificationInput): Verification {
   const { problem, isLinted } = checkSyntax(changes);
   const failure = problem ?? findLostCall(changes, promised);
   if (failure !== null) return { problems: [failure], analysis: null, typesChecked: false };

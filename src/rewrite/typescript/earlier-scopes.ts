@@ -4,7 +4,7 @@ import type { NewFile } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
 import { identifiersIn } from '../../editing/scope.js';
-import { readRouteFiles, type RouteFile } from '../../generate/code/captured-routes.js';
+import { readRouteFiles, type RouteFile } from '../../scaffold/node/captured-routes.js';
 import { serviceOf } from '../../workspace/services.js';
 import type { CodemodContext } from '../engine/codemod.js';
 import { Verdict } from '../engine/verdict.js';

@@ -5,11 +5,11 @@ import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
 import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
 import { checkTypes, syntaxErrors } from '../../editing/types-check.js';
-import { changed, type Promised, type Proof, type ProofInput } from '../engine/proof.js';
+import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
 import { compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';
 
-/** Proves a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
-export function prove(input: ProofInput): Proof {
+/** Verifies a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
+export function verifyTypescript(input: VerificationInput): Verification {
   for (const { file, after } of input.changes) {
     const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrors(parse(file, after));
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
@@ -53,7 +53,7 @@ export function prove(input: ProofInput): Proof {
 }
 
 /** In callback style, the calls that pass on an error become one call after the scope. */
-function getsScopeError(callback: string, { before, after }: ProofInput['changes'][number]): boolean {
+function getsScopeError(callback: string, { before, after }: VerificationInput['changes'][number]): boolean {
   const count = (text: string | null): number =>
     text?.replace(/\(error\) =>/g, 'error =>').split(`error => ${callback}(error)`).length ?? 0;
   return count(after) > count(before);
@@ -78,7 +78,7 @@ function typeErrors(errors: readonly string[]): string {
     .join('; ')}.${remedy}`;
 }
 
-function failed(code: RefusalCode, message: string): Proof {
+function failed(code: RefusalCode, message: string): Verification {
   return { problems: [{ code, message }], analysis: null, typesChecked: false };
 }
 

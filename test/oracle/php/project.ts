@@ -8,8 +8,8 @@ import type { Protection } from '../../../src/core/outcome.js';
 import { questionId } from '../../../src/rewrite/engine/verdict.js';
 import { parsePhp } from '../../../src/frontends/php/parse.js';
 import { findingsOfHandler, planRewrite } from '../../../src/rewrite/planner.js';
-import { renderSymfonyRelay } from '../../../src/generate/symfony/place.js';
-import { symfonyRuntimeChanges } from '../../../src/generate/symfony/whitelist.js';
+import { renderSymfonyRelay } from '../../../src/scaffold/symfony/place.js';
+import { symfonyRuntimeChanges } from '../../../src/scaffold/symfony/whitelist.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
@@ -18,7 +18,7 @@ import { all, type Program } from './grammar.js';
 import { folderOf, render, type Files } from './render.js';
 import { contextFor, type RewriteInput } from '../../../src/rewrite/engine/context.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
-import { toChanges } from '../../../src/rewrite/engine/proof.js';
+import { toChanges } from '../../../src/rewrite/engine/verification.js';
 
 /** What became of one program. */
 export interface Rewrite {

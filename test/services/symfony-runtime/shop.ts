@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { symfonyRuntimeChanges } from '../../../src/generate/symfony/whitelist.js';
+import { symfonyRuntimeChanges } from '../../../src/scaffold/symfony/whitelist.js';
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';

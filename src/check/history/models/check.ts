@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../../../core/config.js';
 import type { Problem } from '../../../core/problem.js';
-import { modelIndex, modelUnique } from '../../../plan/code-rules.js';
+import { modelIndex, modelUnique } from '../../code-rules.js';
 import { nearestUnique } from '../../schema/inbox-unique.js';
 import { inboxUniqueTooStrict } from '../../schema/rules/inbox-unique-too-strict.js';
 import { outboxUniqueTooStrict } from '../../schema/rules/outbox-unique-too-strict.js';

@@ -1,6 +1,6 @@
-import { adapt } from '../../code/place.js';
-import { codeStyleOf } from '../../code/code-style.js';
-import { findTsconfig } from '../../code/compiler-settings.js';
+import { adapt } from '../../../scaffold/node/place.js';
+import { codeStyleOf } from '../../../scaffold/node/code-style.js';
+import { findTsconfig } from '../../../scaffold/node/compiler-settings.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { ormPackages } from '../../../workspace/stacks.js';
 import { detectMigrationDirectory } from '../../../workspace/storage.js';

@@ -23,7 +23,7 @@ import { toRegion, type Region } from '../source/region.js';
 import { flushListeners } from '../trace/callees.js';
 import { classOf, ENVELOPE, withoutEnvelope } from '../trace/types.js';
 import { ALL_OR_NOTHING, DEPLOY_FIRST, renderSnippet, toScopePlan } from '../scoped/dual-publish.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** Names that show that a dispatch may do more than send, although the bus has only the default middleware. */
 const busHooks = ['SendMessageToTransportsEvent', 'DeduplicateStamp', 'DefaultStampsProviderInterface'];

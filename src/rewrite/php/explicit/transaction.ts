@@ -1,6 +1,6 @@
 import type { CodemodResult } from '../../../core/outcome.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
-import { findSymfonyObstacle } from '../../../generate/symfony/application.js';
+import { findSymfonyObstacle } from '../../../scaffold/common/php-application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { findConstructions } from '../project-tests/constructions.js';

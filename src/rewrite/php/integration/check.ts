@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../../core/config.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import { shortName } from '../../../ir/php.js';
-import { findWiringFiles } from '../../../generate/symfony/interfaces.js';
+import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { readMappings } from '../../../workspace/symfony-mappings.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { PhpProject } from '../source/project.js';

@@ -1,5 +1,5 @@
 import type { Edit } from '../../../core/edit.js';
-import { findWiringFiles } from '../../../generate/symfony/interfaces.js';
+import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { refuse } from '../../engine/refusal.js';
 import type { PhpCode } from '../trace/code.js';
 

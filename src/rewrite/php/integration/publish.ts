@@ -2,8 +2,8 @@ import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { renderSymfonyIntegration } from '../../../generate/symfony/place.js';
-import { readClass } from '../../../generate/symfony/layout.js';
+import { renderSymfonyIntegration } from '../../../scaffold/symfony/place.js';
+import { readClass } from '../../../scaffold/common/php-layout.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -15,7 +15,7 @@ import { hasOwnMiddleware, transportsOf } from '../trace/routing.js';
 import { renderIntegrationEvent } from './classes.js';
 import { decorateLocators } from './locators.js';
 import { integrationEventQuestion } from '../../engine/questions/messages.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
 export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {

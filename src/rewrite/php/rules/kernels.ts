@@ -1,5 +1,5 @@
-import { planWiring, type WiringPlan } from '../../../generate/symfony/plan-wiring.js';
-import type { CheckedKernel, Lack } from '../../../generate/symfony/kernel-needs.js';
+import { planWiring, type WiringPlan } from '../../../scaffold/symfony/plan-wiring.js';
+import type { CheckedKernel, Lack } from '../../../scaffold/symfony/kernel-needs.js';
 import { entriesOf, valueAt } from '../../../frontends/symfony/config-value.js';
 import { findResources } from '../../../frontends/symfony/containers.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';

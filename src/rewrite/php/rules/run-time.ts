@@ -1,10 +1,10 @@
 /** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
-import { hasSymfonyCode } from '../../../generate/symfony/application.js';
-import { readClass } from '../../../generate/symfony/layout.js';
+import { hasSymfonyCode } from '../../../scaffold/common/php-application.js';
+import { readClass } from '../../../scaffold/common/php-layout.js';
 import { composerVersion } from '../../../workspace/composer.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import type { Plan } from './plan-state.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
 export function hasCurrentScopes({ code: { context } }: Plan): boolean {

@@ -1,10 +1,10 @@
-import { hasSymfonyCode } from '../../../generate/symfony/application.js';
+import { hasSymfonyCode } from '../../../scaffold/common/php-application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { findOuterUsers } from '../../../workspace/php-sources.js';
 import { checkKernelWiring } from './kernels.js';
 import { describeSubject, type Plan } from './plan-state.js';
 import { checkTenantTables } from './tenants.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** Refuses a service that lacks the generated class, or cannot have it. */
 export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {

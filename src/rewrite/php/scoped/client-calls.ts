@@ -1,7 +1,7 @@
 /** Calls of a broker's own client, or of a publisher that takes plain values. The outbox stores their arguments. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import type { ClientRoute } from '../../../generate/symfony/client-route.js';
+import type { ClientRoute } from '../../../scaffold/symfony/client-route.js';
 import { questionId } from '../../engine/verdict.js';
 import { methodAround } from '../rules/callers.js';
 import { checkPortInKernels } from '../rules/kernels.js';

@@ -1,7 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
-import { clientRouteClass } from '../../../generate/symfony/client-route.js';
+import { clientRouteClass } from '../../../scaffold/symfony/client-route.js';
 import type { Plan } from '../rules/plan-state.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { Imports } from '../source/imports.js';

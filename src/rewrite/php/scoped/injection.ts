@@ -1,7 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { shortName } from '../../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { providesInterface } from '../../../generate/symfony/interfaces.js';
+import { providesInterface } from '../../../scaffold/symfony/interfaces.js';
 import type { PhpCode } from '../trace/code.js';
 import { findConstructions } from '../project-tests/constructions.js';
 import { doubleOf, passDoubles } from '../project-tests/doubles.js';

@@ -1,13 +1,13 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
-import { symfonyRuntimeChanges } from '../../../generate/symfony/whitelist.js';
+import { symfonyRuntimeChanges } from '../../../scaffold/symfony/whitelist.js';
 import { describeProtection } from '../../engine/questions/protection.js';
 import type { Injector } from './injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { findStoredCalls, isThroughPort, rewritePortCall, type StoredCalls } from './ports.js';
 import { stepsBelow } from './client-calls.js';
-import { renderClientRoutes } from '../../../generate/symfony/client-route.js';
+import { renderClientRoutes } from '../../../scaffold/symfony/client-route.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';
 import { checkConsumer, checkMessage, noteCallSecrets } from '../rules/messages.js';
 import { checkDeferredHandlers } from '../rules/deferred-handlers.js';

@@ -2,7 +2,7 @@ import type { Edit } from '../../../core/edit.js';
 import { nameScopeAt, qualify } from '../../../frontends/php/names.js';
 import { shortName } from '../../../ir/php.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { compareImports } from '../../../generate/symfony/import-order.js';
+import { compareImports } from '../../../scaffold/symfony/import-order.js';
 import { deleteStatement, indentAt, insert, lineEnd, withComments } from './layout.js';
 import type { PhpFile } from './nodes.js';
 

@@ -5,7 +5,7 @@ import { getOrMake, oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
-import { generatedClassName } from '../../../generate/symfony/application.js';
+import { generatedClassName } from '../../../scaffold/common/php-application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';

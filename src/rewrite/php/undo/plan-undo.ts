@@ -2,7 +2,7 @@ import { analyse } from '../../../analysis/analyse.js';
 import type { Config, ServiceConfig } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
 import { shortName } from '../../../ir/php.js';
-import { readSymfonyRoutes } from '../../../generate/symfony/whitelist.js';
+import { readSymfonyRoutes } from '../../../scaffold/symfony/whitelist.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../../workspace/services.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';

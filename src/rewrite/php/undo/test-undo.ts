@@ -1,8 +1,8 @@
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
-import { generatedClassName } from '../../../generate/symfony/application.js';
-import { classFile, type Placed } from '../../../generate/symfony/layout.js';
+import { generatedClassName } from '../../../scaffold/common/php-application.js';
+import { classFile, type Placed } from '../../../scaffold/common/php-layout.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
 import { findConstructions, listOf, targetOf, type Construction } from '../project-tests/constructions.js';

@@ -2,14 +2,14 @@ import { isMail } from '../../../core/finding.js';
 import { analyse } from '../../../analysis/analyse.js';
 import type { Config } from '../../../core/config.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { changed, type UndoProof } from '../../engine/proof.js';
+import { changed, type UndoVerification } from '../../engine/verification.js';
 import type { UndoPlan } from '../../engine/undo-records.js';
 import { checkSyntax } from '../source/syntax-check.js';
 import { compareUndo, type Scans } from '../../engine/scan-comparison.js';
 
 /** Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber unchanged. */
-export function provePhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoProof {
-  const refused = (code: string, message: string): UndoProof => ({
+export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoVerification {
+  const refused = (code: string, message: string): UndoVerification => ({
     reasons: [{ code, message: `${message} Take it back by hand or with git. No file was changed.` }],
     typesChecked: false,
   });

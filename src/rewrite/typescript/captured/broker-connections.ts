@@ -1,6 +1,6 @@
 import { ts } from '../../../core/typescript.js';
-import { connectionVariable } from '../../../generate/code/connections.js';
-import { findCodeFile } from '../../../generate/code/language.js';
+import { connectionVariable } from '../../../scaffold/node/connections.js';
+import { findCodeFile } from '../../../scaffold/common/language.js';
 import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';

@@ -5,7 +5,7 @@ import { findDirectives } from '../../../editing/directives.js';
 import type { EditSet } from '../../../editing/edits.js';
 import { moduleNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
-import { outboxLanguage } from '../../../generate/code/language.js';
+import { outboxLanguage } from '../../../scaffold/common/language.js';
 import { importOf, NEST_CLASSES } from '../trace/client-source.js';
 import type { Code } from '../trace/code.js';
 import { covers, type StatementSpan } from '../trace/span.js';

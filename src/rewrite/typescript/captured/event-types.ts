@@ -2,7 +2,7 @@ import { findEventName, type Finding } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment } from '../../../editing/ast.js';
-import { wordsOf } from '../../../generate/code/route-file.js';
+import { wordsOf } from '../../../scaffold/node/route-file.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import type { ArgumentPath } from '../stacks/seams.js';
 import type { PlanState } from '../rules/plan-state.js';

@@ -1,7 +1,7 @@
 /** Turns the planned scopes of a handler into the result of its rewrite. */
 import type { CodemodResult, NewFile, Protection } from '../../../core/outcome.js';
-import { codeFile, findCodeFile } from '../../../generate/code/language.js';
-import { readRecovery } from '../../../generate/code/recovery.js';
+import { codeFile, findCodeFile } from '../../../scaffold/common/language.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
 import { writeOffers, type Offer } from '../recovery/offer.js';
 import { planRecovery } from '../recovery/plan-recovery.js';
 import type { HandlerFindings } from '../../engine/codemod.js';

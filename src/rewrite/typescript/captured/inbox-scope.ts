@@ -35,8 +35,8 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
-import { supports } from '../../../generate/code/api-level.js';
-import { hasTableCode } from '../../../generate/code/table-code.js';
+import { supports } from '../../../scaffold/api-level.js';
+import { hasTableCode } from '../../../scaffold/node/table-code.js';
 import { findForwardedTo } from './inbox/forwarding.js';
 import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 

@@ -11,7 +11,7 @@ import { describe, fileOf, isQuery, levelsOf, type Step } from '../trace/trace.j
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 import { framesOf } from '../trace/step-index.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** What a span needs of its transaction. */
 export interface TransactionNeeds extends Remedies {

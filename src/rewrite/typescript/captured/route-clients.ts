@@ -1,7 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import type { NewRoute } from '../../../generate/code/route-file.js';
+import type { NewRoute } from '../../../scaffold/node/route-file.js';
 import { questionId } from '../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { callBusRewriter } from '../stacks/buses.js';

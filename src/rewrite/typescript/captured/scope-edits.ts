@@ -3,10 +3,10 @@ import type { ServiceConfig } from '../../../core/config.js';
 import type { Edit } from '../../../core/edit.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { codeFile, findCodeFile, outboxLanguage } from '../../../generate/code/language.js';
-import { renderLibraryFiles } from '../../../generate/code/library.js';
-import type { RouteImport } from '../../../generate/code/route-file.js';
-import { renderSupportFiles } from '../../../generate/code/support-files.js';
+import { codeFile, findCodeFile, outboxLanguage } from '../../../scaffold/common/language.js';
+import { renderLibraryFiles } from '../../../scaffold/node/library.js';
+import type { RouteImport } from '../../../scaffold/node/route-file.js';
+import { renderSupportFiles } from '../../../scaffold/node/support-files.js';
 import { enclosingFunction, findIn, statementOf, unwrap } from '../../../editing/ast.js';
 import { EditSet } from '../../../editing/edits.js';
 import { finishEdits, specifierOf } from '../../../editing/imports.js';
@@ -18,7 +18,7 @@ import { oncePerView, type Code } from '../trace/code.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../workspace/libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
 import type { Verdict } from '../../engine/verdict.js';
-import { entryFile, canExportRoute, type Exported } from '../../../generate/code/entry.js';
+import { entryFile, canExportRoute, type Exported } from '../../../scaffold/node/entry.js';
 import type { ScopeEvent } from './routes.js';
 import { toBlock, trackBody } from './wrap.js';
 import { olderCodeNote } from './send-notes.js';
@@ -30,8 +30,8 @@ import { importOf } from '../trace/client-source.js';
 import { isRuntimeFile } from '../../../workspace/layout.js';
 import { isExported } from '../../../workspace/entry.js';
 import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
-import { findFilesBelow } from '../../../generate/legacy/api-level.js';
-import { supports, type Feature } from '../../../generate/code/api-level.js';
+import { findFilesBelow } from '../../../scaffold/legacy/api-level.js';
+import { supports, type Feature } from '../../../scaffold/api-level.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {

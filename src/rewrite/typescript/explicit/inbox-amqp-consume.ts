@@ -2,7 +2,7 @@ import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
 import type { SubscriberCodemod } from '../../engine/codemod.js';
 import { planSubscriber } from './inbox/inbox.js';
-import { mentionsHandle } from './handler/calls.js';
+import { mentionsHandle } from './calls.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';

@@ -30,7 +30,7 @@ import {
 } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { useOf } from '../trace/uses.js';
-import { mentionsHandle, usesDatabase } from './handler/calls.js';
+import { mentionsHandle, usesDatabase } from './calls.js';
 import { isWithin } from '../../../core/place.js';
 import { isLogging } from '../trace/external-calls.js';
 import { fieldOf } from './transaction/members.js';

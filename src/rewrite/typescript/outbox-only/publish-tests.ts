@@ -1,8 +1,8 @@
 import { findEventName } from '../../../core/finding.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { findCodeFile } from '../../../generate/code/language.js';
-import { renderSupportFiles } from '../../../generate/code/support-files.js';
+import { findCodeFile } from '../../../scaffold/common/language.js';
+import { renderSupportFiles } from '../../../scaffold/node/support-files.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { findCall, lineOf, walk } from '../../../editing/ast.js';

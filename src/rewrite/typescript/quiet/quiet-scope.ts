@@ -3,7 +3,7 @@ import type { CodemodResult } from '../../../core/outcome.js';
 import type { Place } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { describeOtherGap, describeProtection, gapQuestion } from '../../engine/questions/protection.js';
 import { publishFirstQuestion } from '../../engine/questions/sends.js';

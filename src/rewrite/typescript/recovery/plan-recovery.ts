@@ -1,7 +1,7 @@
 /** Hands the routes of a rewrite to recovery, and offers it their clients. */
 import type { CodemodResult, NewFile } from '../../../core/outcome.js';
-import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../generate/code/recovery.js';
-import type { NewRoute } from '../../../generate/code/route-file.js';
+import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../scaffold/node/recovery.js';
+import type { NewRoute } from '../../../scaffold/node/route-file.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { INTERNAL_ERROR } from '../../engine/internal-error.js';
 import type { PlanState } from '../rules/plan-state.js';

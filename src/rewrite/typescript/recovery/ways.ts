@@ -1,9 +1,9 @@
 /** Chooses how recovery reaches the broker of a route. */
-import { findBrokerVariables, withBrokerVariables } from '../../../generate/code/broker-variables.js';
-import { readTemplate } from '../../../generate/code/files.js';
-import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../generate/code/publishers.js';
-import type { RouteWay } from '../../../generate/code/recovery.js';
-import { wordsOf, type NewRoute } from '../../../generate/code/route-file.js';
+import { findBrokerVariables, withBrokerVariables } from '../../../scaffold/node/broker-variables.js';
+import { readTemplate } from '../../../scaffold/common/files.js';
+import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../scaffold/node/publishers.js';
+import type { RouteWay } from '../../../scaffold/node/recovery.js';
+import { wordsOf, type NewRoute } from '../../../scaffold/node/route-file.js';
 import type { BusRewriter } from '../stacks/seams.js';
 import type { Code } from '../trace/code.js';
 

@@ -6,7 +6,7 @@ import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findCall, findIn, findNode, unwrap } from '../../../editing/ast.js';
 import { isTestFile, projectOf, type Project } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 import { serviceOf } from '../../../workspace/services.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 

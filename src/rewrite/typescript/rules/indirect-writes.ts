@@ -2,7 +2,7 @@
 import { callsIn } from '../../../editing/ast.js';
 import { describe, isWrite } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 const INDIRECT_WRITES = new Set([
   'mysql2:PreparedStatementInfo.execute',

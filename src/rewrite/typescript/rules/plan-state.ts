@@ -10,7 +10,7 @@ import type { Region } from '../trace/span.js';
 import { fileOf, rangeOf, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { indexOf } from '../trace/step-index.js';
-import { supports } from '../../../generate/code/api-level.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 /** The state that all rules share while one handler or subscriber is planned. */
 export interface PlanState {

@@ -2,8 +2,8 @@
 import { isPrismaOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { findOldDriver } from '../../../generate/code/compiler-settings.js';
-import { hasScope, upgradeCommand } from '../../../generate/code/delivery.js';
+import { findOldDriver } from '../../../scaffold/node/compiler-settings.js';
+import { hasScope, upgradeCommand } from '../../../scaffold/node/delivery.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
@@ -31,9 +31,9 @@ import {
   checkTenants,
   pointsToOtherPool,
 } from './pool-rules.js';
-import { hasMongoose5 } from '../../../generate/code/mongoose-5.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../../generate/code/old-typeorm.js';
-import { hasTableCode } from '../../../generate/code/table-code.js';
+import { hasMongoose5 } from '../../../scaffold/node/mongoose-5.js';
+import { isTypeormTooOld, oldestTypeorm } from '../../../scaffold/node/old-typeorm.js';
+import { hasTableCode } from '../../../scaffold/node/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
 /** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */

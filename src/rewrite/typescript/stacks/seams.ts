@@ -1,5 +1,5 @@
 import type { OrmId } from '../../../core/config.js';
-import type { ClientSource } from '../../../generate/code/route-file.js';
+import type { ClientSource } from '../../../scaffold/node/route-file.js';
 
 /** What the rewrite needs to know about an ORM. Its counterpart at run time is `templates/outbox/driver.<id>.ts`. */
 export interface OrmRewriter {

@@ -24,7 +24,7 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
   return (transport === 'unknown' || transport === 'broker') && bus !== OUTBOX && !knownBuses.has(bus);
 }
 
-/** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
+/** Whether codemods exist for the language and the libraries of a finding. Whether one accepts the handler, only a preview tells. */
 export function hasCodemod(finding: Finding): boolean {
   const { handler, publish, writes } = finding;
   if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish) && findHookObstacle(finding) === null;

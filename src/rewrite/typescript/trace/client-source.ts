@@ -3,7 +3,7 @@ import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
 import { isRequire } from '../../../editing/requires.js';
-import type { ClientSource, RouteImport } from '../../../generate/code/route-file.js';
+import type { ClientSource, RouteImport } from '../../../scaffold/node/route-file.js';
 import { decoratorNames, findIn, isAssignment, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 import type { Code } from './code.js';

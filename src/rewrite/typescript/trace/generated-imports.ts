@@ -6,9 +6,9 @@ import { specifierOf } from '../../../editing/imports.js';
 import type { Project } from '../../../editing/project.js';
 import { isCommonJs } from '../../../editing/requires.js';
 import type { TableRole } from '../../../sql/tables.js';
-import { planEntry, type Exported } from '../../../generate/code/entry.js';
-import { renderSupportFiles } from '../../../generate/code/support-files.js';
-import { explicitExports } from '../../../generate/code/table-code.js';
+import { planEntry, type Exported } from '../../../scaffold/node/entry.js';
+import { renderSupportFiles } from '../../../scaffold/node/support-files.js';
+import { explicitExports } from '../../../scaffold/node/table-code.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 

@@ -3,7 +3,7 @@ import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
-import { findCodeFile } from '../../../generate/code/language.js';
+import { findCodeFile } from '../../../scaffold/common/language.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { oncePerView, type Code } from './code.js';

@@ -1,6 +1,6 @@
 import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { projectOf } from '../../../editing/project.js';
-import { withoutExports } from '../../../generate/code/entry.js';
+import { withoutExports } from '../../../scaffold/node/entry.js';
 import { exportsIn } from '../../../workspace/entry.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Workspace } from '../../../workspace/workspace.js';

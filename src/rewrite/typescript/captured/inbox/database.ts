@@ -1,5 +1,5 @@
 import { ts } from '../../../../core/typescript.js';
-import type { ClientSource, RouteImport } from '../../../../generate/code/route-file.js';
+import type { ClientSource, RouteImport } from '../../../../scaffold/node/route-file.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, freeName, identifiersIn, moduleNames } from '../../../../editing/scope.js';
@@ -14,7 +14,7 @@ import { isLoaded, sourcesOf } from '../../trace/sources.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
 import { toPoolSteps } from './pool-roots.js';
-import { forService } from '../../../../generate/code/old-typeorm.js';
+import { forService } from '../../../../scaffold/node/old-typeorm.js';
 import { fieldsOf, findInjected } from './injected.js';
 
 export interface DatabaseSource extends ClientSource {

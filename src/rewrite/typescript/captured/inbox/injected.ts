@@ -1,6 +1,6 @@
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, type FunctionNode } from '../../../../editing/ast.js';
-import type { ClientSource } from '../../../../generate/code/route-file.js';
+import type { ClientSource } from '../../../../scaffold/node/route-file.js';
 import type { OrmRewriter } from '../../stacks/seams.js';
 import { tokenOf } from '../../trace/client-source.js';
 

@@ -10,7 +10,7 @@ import { describe, fileOf } from '../../trace/trace.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import { findStrippedClass, parameterDecorator } from '../../rules/stripped-id.js';
 import { isInSources } from '../../trace/sources.js';
-import { supports } from '../../../../generate/code/api-level.js';
+import { supports } from '../../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { hasNestHeaders } from '../../rules/id-place.js';
 import { isFromMessage } from '../../rules/inbox-headers.js';

@@ -24,10 +24,10 @@ import { planSendNote, type SendNote } from '../message/note-send.js';
 import { readPublish, type PublishSite, type ReadPublishOptions } from '../message/publish.js';
 import { guardUnchangedBehind } from '../message/stability.js';
 import { addRoutes, isUnresolved } from '../routes.js';
-import { withoutExtension } from '../../../../generate/code/layout.js';
+import { withoutExtension } from '../../../../scaffold/node/layout.js';
 import { generatedSpecifier, withExplicitCode } from '../../trace/generated-imports.js';
-import { hasTableCode, importedFile, missingTableCode } from '../../../../generate/code/table-code.js';
-import { outboxLanguage } from '../../../../generate/code/language.js';
+import { hasTableCode, importedFile, missingTableCode } from '../../../../scaffold/node/table-code.js';
+import { outboxLanguage } from '../../../../scaffold/common/language.js';
 
 /** A call in the handler that leads to a write. */
 export interface HandlerWrite {

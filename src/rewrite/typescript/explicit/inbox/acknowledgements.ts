@@ -6,7 +6,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { isInFinally } from '../../rules/lock-shapes.js';
 import { methodOf } from '../../trace/external-calls.js';
 import { describe } from '../../trace/trace.js';
-import { usesDatabase } from '../handler/calls.js';
+import { usesDatabase } from '../calls.js';
 import { isLogStatement } from '../statements.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';
 

@@ -1,6 +1,6 @@
 import { ts } from '../../../../core/typescript.js';
 import type { Subscriber } from '../../../../core/finding.js';
-import { callsOf, type LocatedCall } from '../handler/calls.js';
+import { callsOf, type LocatedCall } from '../calls.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { EditSet } from '../../../../editing/edits.js';
 import { findMessageType } from '../../trace/message-type.js';
@@ -10,8 +10,8 @@ import { findVaryingPart } from '../../captured/inbox/subscriptions.js';
 import { consumerOf } from '../../../engine/consumer.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
-import { hasTableCode, missingTableCode } from '../../../../generate/code/table-code.js';
-import { outboxLanguage } from '../../../../generate/code/language.js';
+import { hasTableCode, missingTableCode } from '../../../../scaffold/node/table-code.js';
+import { outboxLanguage } from '../../../../scaffold/common/language.js';
 import { findDecoratorOptions } from '../../trace/scope-decorator.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */

@@ -2,7 +2,7 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, type StatementList } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
 import { describe } from '../../trace/trace.js';
-import { usesDatabase } from '../handler/calls.js';
+import { usesDatabase } from '../calls.js';
 import { isLogStatement } from '../statements.js';
 import { acknowledges, isTrailing } from './acknowledgements.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';

@@ -6,7 +6,7 @@ import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
 import { bare, calledBy } from '../../trace/origins.js';
 import { describe } from '../../trace/trace.js';
-import { usesDatabase } from '../handler/calls.js';
+import { usesDatabase } from '../calls.js';
 import { returnsIn } from '../statements.js';
 import { fieldsOfValue, isNoTime, nameOf, type MessageField } from './fields.js';
 

@@ -11,8 +11,8 @@ import type { PublishSite } from './publish.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
 import { generatedSpecifier } from '../../trace/generated-imports.js';
-import { importedFile } from '../../../../generate/code/table-code.js';
-import { supports } from '../../../../generate/code/api-level.js';
+import { importedFile } from '../../../../scaffold/node/table-code.js';
+import { supports } from '../../../../scaffold/api-level.js';
 
 export interface SendNote {
   /** The entity manager's property that holds its data source. Null: the send is not noted. */

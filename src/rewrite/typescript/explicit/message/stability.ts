@@ -13,7 +13,7 @@ import type { PublishSite } from './publish.js';
 import { publishersOf } from './publishers.js';
 import { isLogging } from '../../trace/external-calls.js';
 import { findChain } from '../../trace/queries.js';
-import { callsOf } from '../handler/calls.js';
+import { callsOf } from '../calls.js';
 import { fieldsOfValue, nameOf } from './fields.js';
 import { fieldOf } from '../transaction/members.js';
 

@@ -8,7 +8,7 @@ import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { methodOf } from '../../trace/external-calls.js';
 import { describe, fileOf, rangeOf } from '../../trace/trace.js';
-import { callsOf, usesDatabase, type LocatedCall } from '../handler/calls.js';
+import { callsOf, usesDatabase, type LocatedCall } from '../calls.js';
 import { fieldOf } from './members.js';
 
 /** Writes the expressions by which database calls reach the transaction. */

@@ -7,7 +7,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { findOrmRewriter } from '../../stacks/orms.js';
 import { Code } from '../../trace/code.js';
 import { findPools } from '../../trace/pools.js';
-import { callsOf, usesDatabase, type LocatedCall } from '../handler/calls.js';
+import { callsOf, usesDatabase, type LocatedCall } from '../calls.js';
 import type { Subject } from '../judge.js';
 import { guardDecorated, injectMember, type Owner } from './injection.js';
 import { fieldsOf } from './members.js';

@@ -1,0 +1,39 @@
+import type { ServiceConfig } from '../../../core/config.js';
+import { findSpecifiers } from '../../../core/import-specifiers.js';
+import { hasTemplate } from '../../../scaffold/common/files.js';
+import { generatedClassName } from '../../../scaffold/common/php-application.js';
+import { projectOf } from '../../../editing/project.js';
+import { generatedFile } from '../../../workspace/generated.js';
+import { withoutRuntime } from '../../../workspace/layout.js';
+import { joinPath } from '../../../workspace/paths.js';
+import { filesIn, type Workspace } from '../../../workspace/workspace.js';
+
+/** Code that was written against an earlier release imports the flat layout, so its service is set up in that. */
+export function inImportedLayout(workspace: Workspace, service: ServiceConfig): ServiceConfig {
+  if (service.runtime === undefined || workspace.read(generatedFile(service)) !== null) return service;
+  const flat = withoutRuntime(service);
+  return (service.orm === 'doctrine' ? usesFlatClass : importsFlatFile)(workspace, flat) ? flat : service;
+}
+
+function importsFlatFile(workspace: Workspace, { root, outbox }: ServiceConfig): boolean {
+  const folder = `/${outbox.split('/').at(-1) ?? ''}/`;
+  return filesIn(workspace, root).some((file) => {
+    const text = /\.[cm]?[jt]sx?$/.test(file) ? (workspace.read(file) ?? '') : '';
+    const specifiers = text.includes(folder) ? findSpecifiers(text) : [];
+    return specifiers.some((specifier) => {
+      const stem = specifier.split(folder)[1]?.replace(/\.[jt]s$/, '') ?? '';
+      const isTemplate = /^(?!routes|relay)[\w/-]+$/.test(stem) && hasTemplate(`outbox/${stem}.ts`);
+      return isTemplate && projectOf(workspace).resolve(specifier, file) === null;
+    });
+  });
+}
+
+function usesFlatClass(workspace: Workspace, service: ServiceConfig): boolean {
+  const uses = ['Outbox', 'Inbox', 'EventId']
+    .filter((name) => workspace.read(joinPath(service.outbox, `${name}.php`)) === null)
+    .map((name) => `use ${generatedClassName(workspace, service, name)};`);
+  return filesIn(workspace, service.root).some((file) => {
+    const text = file.endsWith('.php') ? (workspace.read(file) ?? '') : '';
+    return uses.some((line) => text.includes(line));
+  });
+}

@@ -1,0 +1,89 @@
+import type { Binding } from '../check/schema/connection.js';
+import { changeRows, type BatchOptions } from './batches.js';
+import { isUnconfirmed, sendNotes } from './figures.js';
+import { fromUuid, placeholders, queryOne, toIso, toUuid, type OperatedTable } from './table.js';
+
+/** A message that the relay has given up. */
+export interface FailedMessage {
+  readonly id: string;
+  readonly type: string;
+  readonly aggregateType: string;
+  readonly aggregateId: string;
+  /** ISO time. */
+  readonly occurredAt: string;
+  readonly attempts: number;
+  readonly lastError: string | null;
+}
+
+export interface FailedSelection {
+  readonly type: string | null;
+  readonly limit: number;
+}
+
+/** The failed messages, oldest first; one more than `limit` is not read, so `hasMore` says whether there are others. */
+export async function listFailed(
+  { connection, name, words }: OperatedTable,
+  { type, limit }: FailedSelection,
+): Promise<{ readonly messages: readonly FailedMessage[]; readonly hasMore: boolean }> {
+  const rows = await connection.query<
+    Omit<FailedMessage, 'id' | 'occurredAt'> & { readonly id: unknown; readonly occurredAt: number }
+  >(
+    `SELECT id, message_type AS type, aggregate_type AS "aggregateType", aggregate_id AS "aggregateId", ${words.milliseconds('occurred_at')} AS "occurredAt", attempts, last_error AS "lastError"
+      FROM ${name} WHERE status = 'failed'${type === null ? '' : ' AND message_type = ?'} ORDER BY occurred_at, id LIMIT ?`,
+    [...(type === null ? [] : [type]), limit + 1],
+  );
+  const messages = rows
+    .slice(0, limit)
+    .map((row) => ({ ...row, id: toUuid(row.id), occurredAt: toIso(row.occurredAt) }));
+  return { messages, hasMore: rows.length > limit };
+}
+
+export interface RetrySelection {
+  /** Null: not by id. */
+  readonly ids: readonly string[] | null;
+  readonly type: string | null;
+}
+
+/** How many failed messages the selection has, and which of its ids are none of them. */
+export async function countRetryable(
+  table: OperatedTable,
+  selection: RetrySelection,
+): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }> {
+  const { where, bindings } = retryable(table, selection);
+  if (selection.ids === null) {
+    const { count } = await queryOne<{ readonly count: number | string }>(
+      table,
+      `SELECT COUNT(*) AS count FROM ${table.name} WHERE ${where}`,
+      bindings,
+    );
+    return { count: Number(count), unknownIds: [] };
+  }
+  const rows = await table.connection.query<{ readonly id: unknown }>(
+    `SELECT id FROM ${table.name} WHERE ${where}`,
+    bindings,
+  );
+  const found = new Set(rows.map(({ id }) => toUuid(id)));
+  return { count: found.size, unknownIds: selection.ids.filter((id) => !found.has(id.toLowerCase())) };
+}
+
+/** Makes failed messages pending again, with all their attempts. Answers how many. */
+export async function retryFailed(
+  table: OperatedTable,
+  selection: RetrySelection,
+  options: BatchOptions,
+): Promise<number> {
+  // Recovery finds its rows by this note.
+  const note = `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.notConfirmed}' END`;
+  const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = ${note}, available_at = ${table.words.now}`;
+  return changeRows(table, { statement, ...retryable(table, selection) }, options);
+}
+
+function retryable(
+  table: OperatedTable,
+  { ids, type }: RetrySelection,
+): { readonly where: string; readonly bindings: readonly Binding[] } {
+  return {
+    where: `status = 'failed'${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
+    bindings: [...(ids ?? []).map((id) => fromUuid(table, id)), ...(type === null ? [] : [type])],
+  };
+}

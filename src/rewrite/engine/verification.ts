@@ -1,0 +1,69 @@
+import { withLineEndsOf } from '../../core/line-ends.js';
+import type { Analysis } from '../../analysis/analysis.js';
+import type { Config } from '../../core/config.js';
+import { applyEdits, type Edit } from '../../core/edit.js';
+import type { Finding, Stage, Subscriber } from '../../core/finding.js';
+import type { NewFile, Reason } from '../../core/outcome.js';
+import type { OnProgress } from '../../core/progress.js';
+import type { Change } from '../../workspace/sink.js';
+import { overlay, type Workspace } from '../../workspace/workspace.js';
+
+/** The files as they become. Throws when edits overlap: a bug of a codemod. */
+export function toChanges(
+  workspace: Workspace,
+  edits: readonly Edit[],
+  newFiles: readonly NewFile[] = [],
+): readonly Change[] {
+  const files = [...new Set(edits.map(({ file }) => file))];
+  const modified = files.map((file) => {
+    const before = workspace.read(file) ?? '';
+    return {
+      file,
+      before,
+      after: withLineEndsOf(
+        before,
+        applyEdits(
+          before,
+          edits.filter((edit) => edit.file === file),
+        ),
+      ),
+    };
+  });
+  return [...modified, ...newFiles.map(({ file, content }) => ({ file, before: null, after: content }))];
+}
+
+/** The workspace with the changes in it. */
+export function changed(workspace: Workspace, changes: readonly Change[]): Workspace {
+  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
+}
+
+/** What a rewrite promises. */
+export type Promised =
+  | { readonly kind: 'handler'; readonly findings: readonly Finding[]; readonly stage: Stage }
+  | { readonly kind: 'subscriber'; readonly subscriber: Subscriber };
+
+export interface Verification {
+  /** Why the rewrite must not be written; empty when it is verified. */
+  readonly problems: readonly Reason[];
+  /** Analysis of the result. */
+  readonly analysis: Analysis | null;
+  /** Whether types could be checked. */
+  readonly typesChecked: boolean;
+}
+
+export interface VerificationInput {
+  readonly workspace: Workspace;
+  readonly config: Config;
+  readonly before: Analysis;
+  readonly changes: readonly Change[];
+  readonly serviceRoot: string;
+  readonly promised: Promised;
+  readonly onProgress?: OnProgress;
+}
+
+/** Whether an undo may be written. */
+export interface UndoVerification {
+  /** Why it must not be; empty when it is verified. */
+  readonly reasons: readonly Reason[];
+  readonly typesChecked: boolean;
+}

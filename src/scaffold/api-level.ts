@@ -1,0 +1,29 @@
+import { readApiLevel } from '../workspace/generated.js';
+import { hasFirstPackage } from '../workspace/runtime-package.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { detectApiLevel, type CodeOwner } from './legacy/api-level.js';
+
+/** The API level from which a run time has each feature. */
+const FEATURES = {
+  callShapes: 3,
+  commitSoFar: 3,
+  isolation: 3,
+  jobAndCloudBuses: 3,
+  sendModes: 3,
+  sendNotes: 3,
+  phpIntegrationEvents: 3,
+  phpInterfaces: 3,
+  indirectWrites: 4,
+  phpAfterCommit: 4,
+  quietScope: 5,
+  recovery: 5,
+} as const;
+
+export type Feature = keyof typeof FEATURES;
+
+/** True if the run time of a service or a shared library has the feature, or has not been written yet. */
+export function supports(workspace: Pick<Workspace, 'read'>, owner: CodeOwner, feature: Feature): boolean {
+  // `update` cannot replace a package, and that of 0.4 would ignore the options that it does not know.
+  if (FEATURES[feature] > 4 && hasFirstPackage(workspace, owner)) return false;
+  return (readApiLevel(workspace, owner) ?? detectApiLevel(workspace, owner)) >= FEATURES[feature];
+}

@@ -1,0 +1,86 @@
+import type { ServiceConfig } from '../../core/config.js';
+import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { type Workspace } from '../../workspace/workspace.js';
+import { declaredVersion, inheritedVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
+import { templateVersion } from './downlevel.js';
+import { outboxLanguage, type Language } from '../common/language.js';
+import { findRange } from '../../workspace/ranges.js';
+import { hasMongoose5 } from './mongoose-5.js';
+import { hasOldTypeorm } from './old-typeorm.js';
+import { whileUnchanged } from '../../workspace/while-unchanged.js';
+import { importStyleOf, type ImportStyle } from '../../editing/import-style.js';
+
+/** What generated code takes over from the code around it. */
+export interface CodeStyle extends ImportStyle {
+  /** Missing: TypeScript. */
+  readonly language?: Language;
+  /** The oldest TypeScript that has to accept the code. Missing: one that accepts the templates as they are. */
+  readonly typescript?: Version;
+  /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
+  readonly hasMongoose6?: boolean;
+  readonly hasMongoose5?: boolean;
+  /** What the service keeps its own metrics with. */
+  readonly metrics?: 'prom-client' | 'opentelemetry';
+  /** What it traces with. */
+  readonly tracing?: 'opentelemetry';
+  /** Whether TypeORM is older than 0.3. */
+  readonly hasOldTypeorm?: boolean;
+  /** Whether it depends on Postgres.js. */
+  readonly hasPostgresJs?: boolean;
+}
+
+export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'single' };
+
+/** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
+export const codeStyleOf = whileUnchanged(
+  (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>): CodeStyle => {
+    const { root, outbox } = service;
+    const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { ...service, outbox });
+    const prefix = service.root === '.' ? '' : `${service.root}/`;
+    return {
+      ...(language === 'ts' ? {} : { language }),
+      ...importStyleOf(workspace, { root, outbox, language }),
+      ...librariesOf(workspace, prefix),
+      ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
+      ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
+      ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
+      ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
+    };
+  },
+);
+
+/** The manifest comes first, so that the code is the same before and after an install. */
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongoose6'> {
+  const versionOf = (name: string): Version | null =>
+    (name === 'mongoose' ? inheritedVersion : declaredVersion)(workspace, root, name) ??
+    installedVersion(workspace, root, name);
+  const typescript = versionOf('typescript');
+  return {
+    ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
+    ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongoose6: true } : {}),
+  };
+}
+
+/** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */
+export function forLibraries(template: string, { metrics, tracing, hasPostgresJs }: CodeStyle): string {
+  if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
+  const library = /\bmetrics\.ts$/.test(template)
+    ? metrics
+    : template.endsWith('/trace-context.ts')
+      ? tracing
+      : undefined;
+  return library === undefined ? template : template.replace(/\.ts$/, `.${library}.ts`);
+}
+
+/** OpenTelemetry's API alone says nothing about metrics: most services have it for traces. */
+function librariesOf(workspace: Workspace, prefix: string): Pick<CodeStyle, 'metrics' | 'tracing'> {
+  const manifest = toObject(
+    parseLooseJson(workspace.read(`${prefix}package.json`) ?? workspace.read('package.json') ?? ''),
+  );
+  const dependencies = toObject(manifest['dependencies']);
+  const tracing = dependencies['@opentelemetry/api'] === undefined ? {} : { tracing: 'opentelemetry' as const };
+  if (dependencies['prom-client'] !== undefined) return { metrics: 'prom-client', ...tracing };
+  return dependencies['@opentelemetry/sdk-metrics'] !== undefined && tracing.tracing !== undefined
+    ? { metrics: 'opentelemetry', ...tracing }
+    : tracing;
+}

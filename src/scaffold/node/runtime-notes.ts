@@ -1,0 +1,14 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { NewFile } from '../../core/outcome.js';
+import { joinPath } from '../../workspace/paths.js';
+import { readTemplate } from '../common/files.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
+
+/** Returns the run time's README, and the attributes that collapse its files in a review. */
+export function renderRuntimeNotes({ runtime, orm }: ServiceConfig): NewFile[] {
+  if (runtime === undefined || orm === null || usesPackage({ runtime })) return [];
+  return [
+    { file: joinPath(runtime, 'README.md'), content: readTemplate('outbox/README.md') },
+    { file: joinPath(runtime, '.gitattributes'), content: readTemplate('outbox/gitattributes') },
+  ];
+}

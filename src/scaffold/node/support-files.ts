@@ -1,0 +1,50 @@
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { NewFile } from '../../core/outcome.js';
+import { joinPath } from '../../workspace/paths.js';
+import { sharedPoolOf } from '../../workspace/shared-pools.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { codeStyleOf } from './code-style.js';
+import { hasTemplate } from '../common/files.js';
+import { withPoolName } from './join.js';
+import { extensionOf } from '../common/language.js';
+import { renderWithImports } from './place.js';
+import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
+import { withoutExtension } from './layout.js';
+import { exportedStems } from './entry.js';
+import { renderRuntimeNotes } from './runtime-notes.js';
+import { isPackageSource } from '../../workspace/runtime-package.js';
+
+/** Returns templates such as `buses/kafkajs.ts` and those that they import, except those that the service has. */
+export function renderSupportFiles(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  ...templates: readonly string[]
+): NewFile[] {
+  const style = codeStyleOf(workspace, service);
+  const has = (name: string): boolean =>
+    isPackageSource(pathInLayout(service, name)) ||
+    workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
+  return renderWithImports({ service, tables, style, has }, templates);
+}
+
+/** Returns the run time behind a service's entry, and the recorded files that its code imports directly. Of the relay it has only the publishers, which recovery may use. */
+export function renderUsedRuntime(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  recorded: Iterable<string>,
+): NewFile[] {
+  const direct = [...recorded]
+    .map((name) => joinPath(service.outbox, name))
+    .filter((file) => isRuntimeFile(service, file) || withoutExtension(file) === joinPath(service.outbox, 'recovery'))
+    .map((file) => withoutExtension(nameInLayout(service, file)))
+    .filter((stem) =>
+      /^(?:(?:buses|check|recovery|recovery\/resend)\/)?[\w-]+$|^relay\/(?:[\w-]+-publisher|setting)$/.test(stem),
+    );
+  const names = [...exportedStems(workspace, service), ...direct]
+    .map((stem) => `${stem}.ts`)
+    .filter((name) => hasTemplate(`outbox/${name}`));
+  const files = renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
+  return [...withPoolName(files, sharedPoolOf(workspace, service) ?? service.root), ...renderRuntimeNotes(service)];
+}

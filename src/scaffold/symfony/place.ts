@@ -1,0 +1,196 @@
+import type { NewFile } from '../../core/outcome.js';
+import type { TableRole } from '../../sql/tables.js';
+import { keepRowName, NEVER_IN_FLAT, renderFlatClass } from '../legacy/flat-php.js';
+import { withChosenUnits, type UnitWishes } from '../common/relay-units.js';
+import { outboxNamespace } from '../common/php-application.js';
+import { hasClass, optionalClasses, optionalRelayClasses, testClasses } from './optional-parts.js';
+import { renderWiring, usualWiring } from './wiring.js';
+import { renderSymfonyDeployment } from './deployment.js';
+import { classFile, placedName } from '../common/php-layout.js';
+import { fillSettings } from '../common/php-settings.js';
+import { mustReplace, readSource } from '../common/php-sources.js';
+import { sortImports } from './import-order.js';
+import type { SymfonyTarget } from '../common/php-target.js';
+
+/** What both the outbox and the inbox need. */
+const shared = [
+  '.gitattributes',
+  'README.md',
+  'OutboxSettings.php',
+  'StorageSettings.php',
+  'EventId.php',
+  'EventIdStamp.php',
+  'RecoveryMode.php',
+  'Command/NumberOption.php',
+  'Doctrine/HeldTransaction.php',
+  'Doctrine/HoldingConnection.php',
+  'Doctrine/Sql.php',
+  'Doctrine/StatementKind.php',
+  'Doctrine/Transactions.php',
+  'Messenger/AfterCommitSubscriber.php',
+  'Messenger/CapturingSender.php',
+  'Messenger/DeduplicationLocks.php',
+  'Messenger/EventIdSubscriber.php',
+  'Messenger/OutboxMiddleware.php',
+  'Messenger/OutboxSendersLocator.php',
+  'Messenger/QuietSenders.php',
+  'Messenger/ReceivedEventIds.php',
+  'Messenger/Transports.php',
+  'Scope/DeferredSend.php',
+  'Scope/LegacySends.php',
+  'Scope/QuietPublish.php',
+  'Scope/QuietScope.php',
+  'Scope/QuietScopes.php',
+  'Scope/Scope.php',
+  'Scope/Scopes.php',
+  'Scope/ScopeSwitch.php',
+  'Scope/UnflushedMessages.php',
+  'Trace/CallStack.php',
+  'Trace/Redaction.php',
+  'Trace/StatementLogger.php',
+  'Trace/TracedMessage.php',
+  'Trace/TraceFolder.php',
+  'Trace/Tracer.php',
+  'Trace/TraceRecord.php',
+];
+
+const own: Readonly<Record<TableRole, readonly string[]>> = {
+  outbox: [
+    'Outbox.php',
+    'OutboxInterface.php',
+    'OutboxMethods.php',
+    'Payload/Decoder.php',
+    'Payload/Encoder.php',
+    'Routing/NestedClasses.php',
+    'Routing/PortRoute.php',
+    'Routing/Route.php',
+    'Routing/Whitelist.php',
+    'Storage/Aggregates.php',
+    'Storage/Destination.php',
+    'Storage/DoctrineOutboxRepository.php',
+    'Storage/LegacyNotes.php',
+    'Storage/OutboxMessageFactory.php',
+    'Storage/OutboxRepository.php',
+    'Storage/OutboxRow.php',
+    'Storage/PayloadCipher.php',
+    'Storage/WrittenEntities.php',
+    'Trace/RowCheck.php',
+  ],
+  inbox: [
+    'Inbox.php',
+    'InboxInterface.php',
+    'InboxMethods.php',
+    'Command/InboxMetricsCommand.php',
+    'Command/InboxPurgeCommand.php',
+    'Doctrine/InboxTable.php',
+  ],
+};
+
+const relay = [
+  'Command/DispatchCommand.php',
+  'Command/PurgeCommand.php',
+  'Command/RetryFailedCommand.php',
+  'Relay/AmqpConfirms.php',
+  'Relay/Leader.php',
+  'Relay/Metrics.php',
+  'Relay/MonitoringServer.php',
+  'Relay/Outages.php',
+  'Relay/Publisher.php',
+  'Relay/RefusedException.php',
+  'Relay/Relay.php',
+  'Relay/RelayOptions.php',
+  'Relay/RelayWorker.php',
+  'Relay/RowOrder.php',
+  'Relay/Sampling.php',
+];
+
+const recovery = ['RecoverySettings.php', 'Relay/Recovery.php', 'Relay/RecoverySubscriber.php'];
+
+/** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
+export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
+  return [
+    ...placeClasses(target, [...shared, ...own[role], ...optionalClasses(target, role)]),
+    ...(role === 'outbox' && getsRecovery(target) ? renderSymfonyRecovery(target) : []),
+    ...placeWiring(target),
+  ];
+}
+
+/** A new outbox has recovery. One of an earlier release has it only after `outboxify recovery`. */
+export function getsRecovery(target: SymfonyTarget): boolean {
+  const isNew = target.recorded === undefined && !own.outbox.some((name) => hasClass(target, name));
+  return isNew || hasClass(target, 'RecoverySettings.php');
+}
+
+/** Returns the relay without its deployment units, and what runs it in Messenger's workers. */
+export function renderSymfonyRecovery(target: SymfonyTarget): NewFile[] {
+  return placeClasses(target, [...recovery, ...relay, ...optionalRelayClasses(target, [])]);
+}
+
+function placeWiring({ workspace, service, wiring = [usualWiring(workspace, service)] }: SymfonyTarget): NewFile[] {
+  return wiring.map((file) => renderWiring(workspace, service, file));
+}
+
+/** Returns what converts between messages and their integration events. */
+export function renderSymfonyIntegration(target: SymfonyTarget): NewFile[] {
+  return placeClasses(target, [
+    'Integration/Mapping.php',
+    'Integration/MappingHandlersLocator.php',
+    'Integration/Properties.php',
+  ]);
+}
+
+/** Returns the relay, its commands and its deployment units. */
+export function renderSymfonyRelay(target: SymfonyTarget, wishes: UnitWishes = {}): NewFile[] {
+  return [
+    ...placeClasses(target, [...relay, ...optionalRelayClasses(target, wishes.with ?? [])]),
+    ...withChosenUnits(target.workspace, target.service, renderSymfonyDeployment(target), wishes),
+  ];
+}
+
+/** Returns the outbox's or the inbox's part of `app:outbox:test`. */
+export function renderSymfonyTest(target: SymfonyTarget, role: TableRole): NewFile[] {
+  const hasRelay = role === 'outbox' && (getsRecovery(target) || hasClass(target, 'Relay/Relay.php'));
+  const ofRelay = hasRelay ? ['SelfTest/RelayChecks.php'] : [];
+  return placeClasses(target, [...testClasses[role], ...ofRelay]);
+}
+
+/** Returns all that a service was given, as it would be written today. */
+export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
+  const has = (name: string): boolean => target.recorded?.has(placedName(target.service, name)) === true;
+  // With recovery, only the deployment units show that `outboxify relay` has run.
+  const hasRelay = has('RecoverySettings.php')
+    ? [...(target.recorded?.keys() ?? [])].some((name) => name.endsWith('deploy/outbox-purge.sh'))
+    : has('Relay/Relay.php');
+  const rendered = [
+    ...(has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
+    ...(has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
+    ...(has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
+    ...(hasRelay ? renderSymfonyRelay(target) : []),
+  ];
+  return [...new Map(rendered.map((each) => [each.file, each])).values()];
+}
+
+/** Returns the named classes in the service's namespace. */
+export function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
+  const { workspace, service } = target;
+  const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
+  const isFlat = service.runtime === undefined;
+  const has = (name: string): boolean => names.includes(name) || hasClass(target, name);
+  const render = (name: string): string => {
+    if (isFlat) return renderFlatClass(target, name);
+    const text = readSource(name);
+    if (name === 'OutboxInterface.php' && has('ClientCall.php'))
+      return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
+    return /^(?:Outbox|Storage)Settings\./.test(name) ? fillSettings(target, text) : text;
+  };
+  return [...new Set(names)]
+    .filter((name) => !(isFlat && NEVER_IN_FLAT.test(name)))
+    .map((name) => {
+      // A flat project merges its edits, so its imports keep the order that they have in `App\Outbox`.
+      const text = sortImports(keepRowName(render(name), has)).replace(
+        /(?<=^(?:namespace|use) )App\\Outbox\b/gm,
+        namespace,
+      );
+      return { file: classFile(service, keepRowName(name, has)), content: isFlat ? text : sortImports(text) };
+    });
+}
