@@ -54,17 +54,12 @@ function laterCommands() {
     after: () => writeFileSync(path.join(folder, file), original),
   });
   const beforePublish = (code) => original.split('\n').toSpliced(line - 1, 0, code).join('\n');
-  const [added, log] = file.endsWith('.php')
-    ? ['function added1($order) {\n  return count($order->items);\n}', "error_log('publishing');"]
-    : ['function added1(order) {\n  return order.items.map((item) => item.price);\n}', "console.log('publishing');"];
   return [
     { name: 'JSON, cold', command: json, before: emptyCache },
     { name: 'JSON, nothing changed', command: json },
     { name: 'nothing changed', command: scan },
     ...(rewrite === undefined ? [] : [{ name: 'one rewrite', command: [...scan.slice(0, -1), 'rewrite', ...rewrite.split(' ')], after: expectDiff }]),
-    edited('a function added', `${original}\n${added}\n`),
-    edited('a log before a publish', beforePublish(log)),
-    edited('a return before a publish', beforePublish('return;')),
+    edited('one file edited', beforePublish('return;')),
   ];
 }
 

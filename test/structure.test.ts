@@ -25,7 +25,6 @@ const analysisLayers = [
   'models/symfony',
   'paths',
   'findings',
-  'incremental',
 ].map((folder) => `src/analysis/${folder}`);
 
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */

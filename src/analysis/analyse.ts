@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { buildCatalog, type Catalog } from '../adapters/catalog.js';
+import { buildCatalog, generatedExports, pathExports, type Catalog } from '../adapters/catalog.js';
 import { adapters } from '../adapters/registry.js';
 import type { Config } from '../core/config.js';
 import type { Finding } from '../core/finding.js';
@@ -14,15 +14,15 @@ import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js
 import { analysePhp, isPhpWrapper, type PhpAnalysis } from './analyse-php.js';
 import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
+import { analyseProgram } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
-import { analyseAffected } from './incremental/affected-results.js';
-import { updateAnalysis } from './incremental/update.js';
 import { typescript } from './languages.js';
 import { functionAt, implementationsOf, indexCalls, lookupsIn } from './lookups.js';
 import { withDoctrine } from './php-project.js';
-import { scriptAnalyser } from './script-analyser.js';
 import { candidatesAmong } from './symbols/candidates.js';
 import { declaredTypes } from './symbols/declared-types.js';
+import { findMissingModules } from './symbols/missing-modules.js';
+import { Program } from './symbols/program.js';
 import { importedPackages, readReached, unreadImports } from './symbols/reach.js';
 import { fileReader } from './read-files.js';
 
@@ -31,11 +31,6 @@ export interface AnalyseOptions {
   readonly paths?: readonly string[];
   /** Called as the analysis advances. */
   readonly onProgress?: OnProgress;
-  /**
-   * After a small edit, runs only the affected entries. They can miss what others have set up, so only `scan` asks for it.
-   * @internal
-   */
-  readonly isIncremental?: boolean;
 }
 
 /** The catalog is read-only, so every analysis of a process uses the same one. */
@@ -75,7 +70,6 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
   const hasDoctrine = [...program.importedModules()].some((name) => name.startsWith('Doctrine\\'));
   return {
     ...scripts,
-    afterEdit: undefined,
     result: {
       ...result,
       stats: { ...result.stats, parsed: result.stats.parsed + program.files.size },
@@ -102,7 +96,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   const started = performance.now();
   const workspace = readingOnce(project);
   const files = workspace.files();
-  const { frontend } = typescript;
+  const { frontend, models } = typescript;
   const links = frontend.linkModules(workspace);
   const catalog = (sharedCatalog ??= buildCatalog(adapters));
   const disabled = new Set(config.disabledHeuristics);
@@ -127,13 +121,23 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   for (const each of declared) facts.set(each.file, each);
   reader.done();
   const skipped = [...workspace.skipped(), ...reader.skipped];
-  const analyser = scriptAnalyser({ workspace, config, catalog, links, facts, declared, skipped, onProgress });
-  const { program } = analyser;
+  const program = new Program(facts, links.resolve, generatedExports(adapters), pathExports(adapters), declared);
   const found = withAnalysisCache(
     workspace,
     { config, scripts: new Set(facts.keys()), skipped: skipped.filter(({ file }) => frontend.isSource(file)) },
-    (read) => analyser.run(read, program),
-    (cached, oldTexts) => (options.isIncremental === true ? updateAnalysis(cached, oldTexts, analyser) : null),
+    (read) =>
+      analyseProgram({
+        workspace: read,
+        config,
+        program,
+        catalog,
+        missingModules: findMissingModules(program, { workspace: read, links, catalog }),
+        isJavaScript: true,
+        frontend,
+        models,
+        onProgress,
+        skipped,
+      }),
   );
   const { calls, notAnalysed } = found;
   const isWanted = selector(options.paths ?? []);
@@ -177,19 +181,6 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
             },
     },
     ...lookupsIn(project, program, calls),
-    afterEdit(edited, editedFiles, onEditProgress) {
-      const next = analyser.withEdit(edited, editedFiles, onEditProgress);
-      const affected =
-        next &&
-        analyseAffected({ found, program }, new Set(editedFiles.filter((file) => next.program.files.has(file))), next);
-      if (next === null || affected === null) return null;
-      const result = {
-        ...this.result,
-        findings: affected.findings.filter(isReported),
-        subscribers: affected.subscribers.filter(isSelected),
-      };
-      return { result, ...lookupsIn(edited, next.program, affected.calls) };
-    },
   };
 }
 

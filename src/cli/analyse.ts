@@ -6,10 +6,7 @@ import { progressPrinter } from './progress-line.js';
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 
 /** Loads the analyser and analyses the project. A slow analysis shows its progress on a terminal. */
-export async function analyseProject(
-  context: Context,
-  options: Pick<AnalyseOptions, 'paths' | 'isIncremental'> = {},
-): Promise<Analysis> {
+export async function analyseProject(context: Context, options: Pick<AnalyseOptions, 'paths'> = {}): Promise<Analysis> {
   const { analyse } = await import('../analysis/analyse.js');
   const { analyseState } = await import('../analysis/recent.js');
   const { workspace, config } = context;

@@ -66,7 +66,7 @@ export function cacheKey(workspace: Workspace, inputs: unknown): string {
 }
 
 /** Whether every file still has the recorded text. */
-function isCurrent(workspace: Workspace, { seen }: Recorded<unknown>): boolean {
+export function isCurrent(workspace: Workspace, { seen }: Recorded<unknown>): boolean {
   for (const [file, known] of seen) if (digestOf(workspace.read(file)) !== known) return false;
   return true;
 }

@@ -48,7 +48,7 @@ export function scanned(files: Files) {
       },
     };
     const caches = { analysis, facts: { get: () => null, replace: () => undefined } };
-    const { result, calls } = analyse({ ...memoryWorkspace(version), caches }, defaultConfig, { isIncremental: true });
+    const { result, calls } = analyse({ ...memoryWorkspace(version), caches }, defaultConfig);
     return {
       isWhole,
       said: { ...result, stats: null, calls: [...calls()].map((call) => JSON.stringify(call)).sort() },

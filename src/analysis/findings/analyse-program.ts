@@ -12,7 +12,6 @@ import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
-import type { Dependencies } from '../interpreter/dependencies.js';
 import { toSkippedFile } from '../interpreter/internal-errors.js';
 import { combineModels, type Model } from '../interpreter/model.js';
 import type { InterpreterState, Project } from '../interpreter/state.js';
@@ -46,7 +45,6 @@ export interface ProgramAnalysis extends Pick<
   readonly calls: readonly ResolvedCall[];
   /** Code that nests too deeply, and functions in which the analysis failed. */
   readonly notAnalysed: readonly SkippedFile[];
-  readonly dependencies: Dependencies;
 }
 
 /** Interprets a project from every entry, and derives its findings, safe publishes and subscribers. */
@@ -58,7 +56,6 @@ export function analyseProgram({
   missingModules,
   isJavaScript,
   slice,
-  part,
   skipped,
   frontend,
   models,
@@ -73,7 +70,6 @@ export function analyseProgram({
   readonly catalog: Catalog;
   readonly isJavaScript: boolean;
   readonly slice?: Project['slice'];
-  readonly part?: Project['part'];
   readonly missingModules: Project['missingModules'];
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
@@ -98,7 +94,6 @@ export function analyseProgram({
     missingModules,
     isJavaScript,
     slice,
-    part,
   });
   const groups = findingGroups(isAboutWriteIn(program));
   const entries = runEntries(state, groups, onProgress);
@@ -152,7 +147,6 @@ export function analyseProgram({
       return deliveries === undefined ? call : { ...call, deliveries };
     }),
     notAnalysed: [...[...state.tooDeep].map(tooDeep), ...[...state.failures.values()].map(toSkippedFile)],
-    dependencies: state.dependencies.finish(),
   };
 }
 

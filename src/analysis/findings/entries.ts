@@ -14,7 +14,6 @@ import { closureOf, handOver } from '../interpreter/closures.js';
 import { instanceOf } from '../interpreter/instances.js';
 import { fieldValue, methodOf } from '../interpreter/members.js';
 import { moduleFrame } from '../interpreter/modules.js';
-import { isInPart } from '../interpreter/partial.js';
 import { classesWith } from '../interpreter/prototypes.js';
 import { registersRoutes } from '../interpreter/registrations.js';
 import { functionRef, homeOf, type InterpreterState, type Summary } from '../interpreter/state.js';
@@ -49,7 +48,6 @@ import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { begunElsewhere } from './open-transactions.js';
 import { privateEmitters } from './private-emitters.js';
 import { markerOf, publishesUnreached } from './reached.js';
-import { isRegistered, notingRegistrations } from './registrations.js';
 import { findStarts, findStartUpRule } from './start-up.js';
 
 interface Candidate {
@@ -228,13 +226,13 @@ function runFunctions(
   /** Functions that do nothing to speak of, all that they call included. */
   const idle = new Set<string>();
   const all = { ran, idle };
-  const files = [...state.program.files.values()].filter(({ file }) => state.part?.entries.has(file) !== false);
+  const files = [...state.program.files.values()];
   const countModule = phaseCounter(onProgress, 'modules', () => files.length);
   const countFile = phaseCounter(onProgress, 'functions', () => files.length);
   const countCallback = phaseCounter(onProgress, 'callbacks', () => state.handedOver.size);
   const modules = files.flatMap((facts) => {
     countModule(facts.file);
-    return guarded(state, facts.file, () => notingRegistrations(state, () => runModule(state, facts)), []);
+    return guarded(state, facts.file, () => runModule(state, facts), []);
   });
   runPlugIns(state);
   // What the handlers of requests are given is known before they are run.
@@ -353,8 +351,6 @@ const MOST_CUT = 10;
 
 /** The code at the top of a module, when it does anything. Tasks that it starts and does not wait for run side by side: each is one for itself. */
 function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
-  // `guarded` ends the run.
-  state.dependencies.start(facts.file, null);
   const frame = moduleFrame(state, facts.file);
   const before = state.cuts;
   noteDecoratorHooks(state, facts);
@@ -363,7 +359,6 @@ function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
     if (!startsTask(step)) runSteps(state, frame, [step]);
     else tasks.push(collect(frame, () => runSteps(state, frame, [step])));
   }
-  if (state.cuts > before) state.dependencies.markLastEntry('cut');
   handOver(state, [...frame.scope.names.values()]);
   return [frame.nodes, ...tasks]
     .filter((nodes) => kindsIn(nodes) !== NO_KINDS)
@@ -411,7 +406,6 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
   const isOpen = given.self.kind === 'unknown' || given.self.kind === 'object';
   const value = isOpen ? { ...given, self: state.owners.get(functionKey(given.file, given.id)) ?? given.self } : given;
   const fact = state.program.functionFact(value.file, value.id);
-  if (!isInPart(state, value.file, fact)) return null;
   const home = homeOf(state, value.file, fact);
   const before = state.cuts;
   const key = functionKey(value.file, value.id);
@@ -423,10 +417,8 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
       [];
     return summarizeFunction(state, { value, args, home, isEntry: true });
   };
-  const summary = guarded(state, value.file, () => notingRegistrations(state, run), null);
+  const summary = guarded(state, value.file, run, null);
   if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.inVain += 1;
-  if (state.cuts > before) state.dependencies.markLastEntry('cut');
-  if (isRegistered(state, value)) state.dependencies.markLastEntry('registered');
   if (summary !== null) handOver(state, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }

@@ -450,7 +450,7 @@ function messageInHandler(effect: PublishEffect, calls: readonly CallNode[]): Me
   return message;
 }
 
-export function byPlace(x: Finding, y: Finding): number {
+function byPlace(x: Finding, y: Finding): number {
   return (
     compare(x.handler.file, y.handler.file) ||
     x.handler.line - y.handler.line ||

@@ -191,7 +191,6 @@ function isObserver(
     if (fact === undefined || seen.has(fact)) return fact !== undefined;
     if (seen.size >= MOST_FUNCTIONS || !fact.hasBody) return false;
     seen.add(fact);
-    state.dependencies.inspect(file, fact);
     let isOne = true;
     visitSteps(fact.body, (e) => {
       if (isOne && e.kind === 'function') isOne = observes(file, state.program.functionFact(file, e.id));

@@ -17,7 +17,6 @@ import { classNamesIn } from '../models/bus/event-classes.js';
 import { forwardedBy } from '../models/bus/forwarded.js';
 import { busState } from '../models/bus/state.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
-import { isInPart } from '../interpreter/partial.js';
 import { noteDecoratedCompletions } from '../models/middleware/completed-jobs.js';
 import type { Deliver } from '../paths/around.js';
 import { spanOf } from '../symbols/keys.js';
@@ -74,9 +73,7 @@ interface Surroundings {
 
 /** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
 export function subscribersOf(state: InterpreterState, surroundings: Surroundings): Subscriber[] {
-  const listeners = listenersOf(state).filter(
-    ({ bus, value, fact }) => !state.catalog.isInProcess(bus) && isInPart(state, value.file, fact),
-  );
+  const listeners = listenersOf(state).filter(({ bus }) => !state.catalog.isInProcess(bus));
   const wrappers = new Set(
     listeners.filter(({ value }) => forwardedBy(state, value).length > 0).map(({ fact }) => fact),
   );

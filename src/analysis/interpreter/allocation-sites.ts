@@ -142,7 +142,6 @@ export function valueAt(
   const key = `?${file}:${e.start}:${e.end}`;
   if (state.running.has(key)) return UNKNOWN;
   state.running.add(key);
-  if (home !== null) state.dependencies.inspect(file, home);
   const value = apart(state.lists, () =>
     evaluate(state, home === null ? moduleFrame(state, file) : frameAt(state, file, home, { arg: e, asked }), e),
   );

@@ -38,7 +38,6 @@ export function assign(state: InterpreterState, frame: Frame, e: Extract<Express
       ? (modulesByName(state, frame.file, e.value) ?? given)
       : given,
   );
-  if (state.part !== undefined && !isLocal(frame, e.target)) state.part.observer?.assignment(frame.file, e, value);
   return assignTo(state, frame, e, value);
 }
 

@@ -61,7 +61,6 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
   state.ofClosures.clear();
   state.kept.values = NOTHING_KEPT;
   nextEntry(state.lists);
-  const { current } = state.dependencies;
   try {
     return work();
   } catch (error) {
@@ -72,7 +71,5 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
     state.nested.clear();
     state.depth = 0;
     return fallback;
-  } finally {
-    state.dependencies.current = current;
   }
 }

@@ -21,7 +21,6 @@ const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>
  * or a method of this name on any receiver: `.mergeObjectContext`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
-  state.dependencies.sought.add(name.slice(name.lastIndexOf('.') + 1).replace(/\(.*/, ''));
   return getOrMake(staticCalls, state.program, () => staticCallsOf(state)).has(name);
 }
 

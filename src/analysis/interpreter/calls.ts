@@ -99,7 +99,6 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const batch = collect(frame, () => {
     args = fact.args.map((arg) => asWritten(state, frame, arg, evaluate(state, frame, arg)));
   });
-  state.part?.observer?.call(frame.file, fact, receiver === null ? target : object, args);
   const isBatch = method !== null && alternatives(object).some((each) => takesBatch(state, each, method));
   const start = frame.nodes.length;
   if (!isBatch) frame.nodes.push(...batch);

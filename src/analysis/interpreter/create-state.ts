@@ -1,7 +1,6 @@
 import { noLists } from '../domain/lists.js';
 import { emptyAsyncContext } from './async-context.js';
 import { BUDGET, emptyAccount } from './budget.js';
-import { DependencyRecorder } from './dependencies.js';
 import type { InterpreterState, Project } from './state.js';
 
 /** Returns the state of an interpreter that has run nothing yet. */
@@ -48,7 +47,6 @@ export function createState(project: Project): InterpreterState {
     accounts: new Map(),
     account: emptyAccount(),
     depth: 0,
-    dependencies: new DependencyRecorder(project.program),
   };
   project.model.setup(state);
   return state;

@@ -1,10 +1,9 @@
-import { promisified, type Catalog } from '../../adapters/catalog.js';
-import { oncePerObject, oncePerPair } from '../../core/memo.js';
+import { promisified } from '../../adapters/catalog.js';
+import { oncePerObject } from '../../core/memo.js';
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
 import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
-import type { Program } from '../symbols/program.js';
 import { ANYTHING, decoration, runPropertySetters, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
@@ -110,7 +109,9 @@ interface Names {
 
 /** Collects receiver names of possible writes and publishes (`bus` in `ctx.bus.emit(…)`), and names registered by `server.decorate('request', 'bus', bus)`. */
 const nameIndex = oncePerObject((state: InterpreterState): Names => {
+  const receivers = new Set<string>();
   const decorated = new Set<string>();
+  const own = ownEffectNames(state);
   const groups = noGroups();
   for (const facts of state.program.files.values()) {
     visitFile(facts, (e) => {
@@ -118,28 +119,15 @@ const nameIndex = oncePerObject((state: InterpreterState): Names => {
       noteGroupCall(state, groups, { file: facts.file, call: e });
       const told = decoration(e);
       if (told !== null) decorated.add(told);
+      if (e.callee.kind === 'member' && (own.has(e.callee.name) || state.catalog.isEffectName(e.callee.name)))
+        addNames(e.callee.object, receivers);
     });
   }
-  return { all: new Set([...receiverNames(state.program, state.catalog), ...decorated]), decorated, groups };
-});
-
-/** The names in the receivers of calls that may write or publish. */
-export const receiverNames = oncePerPair((program: Program, catalog: Catalog): ReadonlySet<string> => {
-  const [names, own] = [new Set<string>(), ownEffectNames(program, catalog)];
-  for (const facts of program.files.values())
-    visitFile(facts, (e) => {
-      if (
-        e.kind === 'call' &&
-        e.callee.kind === 'member' &&
-        (own.has(e.callee.name) || catalog.isEffectName(e.callee.name))
-      )
-        addNames(e.callee.object, names);
-    });
-  return names;
+  return { all: new Set([...receivers, ...decorated]), decorated, groups };
 });
 
 /** Returns the names of project methods that write or publish through a field: `deliver(parcel) { return this.client.send(parcel); }`. */
-function ownEffectNames(program: Program, catalog: Catalog): ReadonlySet<string> {
+function ownEffectNames({ catalog, program }: InterpreterState): ReadonlySet<string> {
   const names = new Set<string>();
   for (const { functions } of program.files.values())
     for (const { name, classId, body } of functions) {

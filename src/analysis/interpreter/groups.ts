@@ -81,7 +81,6 @@ function findInGroup(state: InterpreterState, groups: Groups, { callee }: CallFa
   if (!groups.members.has(group)) {
     const members = new Map<string, FunctionValue | null>();
     groups.members.set(group, members); // a cycle ends here
-    state.dependencies.sought.add(`${gathered.property}:`);
     const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) =>
       given.properties.flatMap(({ name, value }) =>
         name === gathered.property ? functionsOf(state, file, value) : [],
@@ -109,7 +108,7 @@ function nameOf(e: Expression): string | null {
   return e.kind === 'name' || e.kind === 'member' ? e.name : null;
 }
 
-export function isMerge(
+function isMerge(
   { program, catalog }: Pick<InterpreterState, 'program' | 'catalog'>,
   file: string,
   { callee }: CallFact,

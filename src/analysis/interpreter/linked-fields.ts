@@ -52,7 +52,6 @@ function followLinks(state: InterpreterState, method: string): void {
   followed.set(state.program, known);
   if (known.has(method)) return;
   known.add(method);
-  state.dependencies.sought.add(method);
   apart(state.lists, () =>
     callsOf(state.program, method).forEach(({ file, home, call }) => valueAt(state, file, home, call)),
   );

@@ -25,7 +25,6 @@ import { madeToHold } from './type-arguments.js';
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
   const callee = evaluate(state, frame, e.callee);
   const args = e.args.map((arg) => evaluate(state, frame, arg));
-  state.part?.observer?.call(frame.file, e, callee, args);
   const builtIn = state.model.construction(state, frame, { kind: 'built-in', expression: e, callee, args });
   if (builtIn !== null) return builtIn;
   const isGlobal = e.callee.kind === 'name' && state.program.lookup(frame.file, e.callee.name) === null;

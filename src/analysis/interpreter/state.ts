@@ -12,12 +12,10 @@ import type { ClassRef, Program } from '../symbols/program.js';
 import type { Arounds } from './aspects.js';
 import type { AsyncContextState } from './async-context.js';
 import type { Account } from './budget.js';
-import type { DependencyRecorder } from './dependencies.js';
 import type { Failure } from './internal-errors.js';
 import type { Listening } from './listeners.js';
 import type { Methods } from './model-methods.js';
 import type { Model } from './model.js';
-import type { Part } from './partial.js';
 import { returnedClosures } from './returned-closures.js';
 
 /** A function with a fixed meaning: generated outbox code, or a wrapper named in the configuration. */
@@ -34,8 +32,6 @@ export interface Summary {
   /** Some callees were not followed. */
   readonly isCut?: boolean;
   readonly lists?: ListUse;
-  /** Its number in the recorded dependencies. */
-  readonly run?: number;
 }
 
 /** The values of an added property, by the package that assigns them: each service has its own application object. */
@@ -49,8 +45,6 @@ export interface Project {
   readonly isJavaScript: boolean;
   /** The functions that may reach a publish. Others are interpreted only when they are called. Absent: all may. */
   readonly slice?: ReadonlySet<FunctionFact>;
-  /** Absent: every function is an entry. */
-  readonly part?: Part;
   readonly model: Required<Model>;
   readonly disabledHeuristics: DisabledHeuristics;
   /** Whether a file is part of the generated outbox. */
@@ -114,7 +108,6 @@ interface Calls {
   /** The function at the top of the stack. */
   caller: FunctionValue | null;
   depth: number;
-  readonly dependencies: DependencyRecorder;
   readonly calls: Map<CallFact, ResolvedCall>;
   /** The keys of functions that have a known caller. */
   readonly called: Set<string>;

@@ -49,8 +49,6 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
   const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
   const known = findMemoized(state, memory, shared);
-  const { dependencies } = state;
-  if (known?.run !== undefined) dependencies.reuse(known.run, fact);
   if (known !== undefined) return known;
   // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
@@ -74,10 +72,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   state.depth += 1;
   const { changes } = state.kept;
   const start = startRun(state.lists);
-  const outer = dependencies.current;
-  const number = dependencies.start(value.file, fact);
   const done = runIsolated(state, run, fact);
-  dependencies.current = outer;
   const lists = endRun(state.lists, start);
   const summary: Summary = {
     nodes: done.nodes,
@@ -85,9 +80,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
     reads: done.reads,
     isCut: done.isCut,
     lists: lists ?? done.lists,
-    run: number,
   };
-  state.part?.observer?.run(value.file, fact, summary);
   state.depth -= 1;
   if (nested === 0) state.nested.delete(nesting);
   else state.nested.set(nesting, nested);

@@ -36,26 +36,6 @@ export function mayPut(
   );
 }
 
-/** Returns the code that the project's own decorators lead to. */
-export function decoratorCode(program: Program): readonly Placed[] {
-  const found = new Map<Expression, Placed>();
-  const addBehind = (place: Placed): void => {
-    for (const next of placesIn(program, place)) found.set(next.expression, next);
-  };
-  for (const { file, classes, functions } of program.files.values()) {
-    const owners = [
-      ...classes.flatMap((cls) => [cls, ...cls.fields]),
-      ...functions.flatMap((fact) => [fact, ...fact.parameters]),
-    ];
-    const byName = new Map(owners.flatMap(({ decorators }) => decorators).map((each) => [each.name, each]));
-    for (const decorator of byName.values())
-      if (!isScopeDecorator(decorator)) addBehind({ file, expression: calleeOf(decorator) });
-  }
-  // A map goes on over what is added to it.
-  for (const place of found.values()) addBehind(place);
-  return [...found.values()];
-}
-
 function calleeOf({ name, start, end }: DecoratorFact): Expression {
   const [head = '', ...rest] = name.split('.');
   return rest.reduce<Expression>((object, member) => ({ kind: 'member', object, name: member, start, end }), {

@@ -13,12 +13,11 @@ export interface Scan {
 /** Scans the project. If nothing has changed since the last scan, neither the parser nor the analyser is loaded. */
 export async function scanProject(context: CommandContext, paths: readonly string[]): Promise<Scan> {
   let analysis: Analysis | undefined;
-  const options = { paths, isIncremental: true };
   const inputs = [context.config, paths];
   const result = await withResultCache(context.workspace, { name: 'result', inputs }, async (workspace) => {
     const { findHandmadeOutboxes } = await import('./outboxes.js');
-    analysis = await analyseProject({ ...context, workspace }, options);
+    analysis = await analyseProject({ ...context, workspace }, { paths });
     return { ...analysis.result, outboxes: findHandmadeOutboxes(analysis, { ...context, workspace }) };
   });
-  return { result, analysis: async () => (analysis ??= await analyseProject(context, options)) };
+  return { result, analysis: async () => (analysis ??= await analyseProject(context, { paths })) };
 }

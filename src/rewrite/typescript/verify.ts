@@ -1,6 +1,5 @@
 import { lostCalls } from '../../editing/lost-calls.js';
 import { analyseState } from '../../analysis/recent.js';
-import type { Analysis } from '../../analysis/analysis.js';
 import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
 import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
@@ -32,22 +31,9 @@ export function verifyTypescript(input: VerificationInput): Verification {
     );
   if (types !== null && types.errors.length > 0) return failed('type-errors', typeErrors(types.errors));
   const { before, promised } = input;
-  const edited = changed(input.workspace, input.changes);
-  const compare = (after: Analysis): string | null =>
-    compareRewrite({ before, after }, promised, 'stay') ?? findUnjoinedCall({ before, after }, promised);
-  // Outbox-only promises that a finding is gone, which a part could also show by seeing too little.
-  const isFinal = promised.kind === 'handler' && promised.stage === 'outbox-only';
-  const part = isFinal
-    ? null
-    : before.afterEdit?.(
-        edited,
-        input.changes.map(({ file }) => file),
-        onProgress,
-      );
-  // Only the whole analysis refuses a rewrite.
-  const analysis =
-    part != null && compare(part) === null ? part : analyseState('proposed', edited, input.config, onProgress);
-  const difference = compare(analysis);
+  const analysis = analyseState('proposed', changed(input.workspace, input.changes), input.config, onProgress);
+  const scans = { before, after: analysis };
+  const difference = compareRewrite(scans, promised, 'stay') ?? findUnjoinedCall(scans, promised);
   if (difference !== null) return { ...failed('scan-differs', difference), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
 }

@@ -44,7 +44,6 @@ function namesTransaction(write: WriteEffect): boolean {
  * ORM usually opens a transaction and some write has one, otherwise as most writes are.
  */
 export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hook: Hook): boolean {
-  state.dependencies.readsAllWrites = true;
   const implicit = implicitTransactionOperations(state, hook.matcher);
   const isUsuallyInside = implicit.includes(hook.matcher.firedBy?.[0] ?? '');
   const writes = firingWrites([...seen.values()], hook, isUsuallyInside);

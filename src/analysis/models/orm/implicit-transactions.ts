@@ -17,12 +17,11 @@ export function implicitTransactionOf({ implicitTransactionBy: by }: WriteMatche
 
 /** The operations for which the ORM opens a transaction around a hook, in this project's configuration. */
 export function implicitTransactionOperations(
-  { program, dependencies }: InterpreterState,
+  { program }: InterpreterState,
   { implicitTransaction }: HookEvent,
 ): readonly string[] {
   if (implicitTransaction?.unless === undefined) return implicitTransaction?.of ?? [];
   const { option, drivers } = implicitTransaction.unless;
-  dependencies.sought.add(`${option}:`);
   const isOn = settingsOf(program)(option) ?? !drivers.some((driver) => program.importedModules().has(driver));
   return isOn ? implicitTransaction.of : [];
 }
