@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { matchesGlob } from '../../core/glob.js';
 import type { Expression } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import type { Program } from './program.js';
@@ -54,8 +55,8 @@ function filesAt(program: Program, from: string, pattern: string | null): readon
   if (pattern === null) return [];
   for (let folder = posix.dirname(from); ; folder = posix.dirname(folder)) {
     for (const each of [pattern, pattern.replace(/^(?:\.\/)?[^/*]+\//, 'src/')]) {
-      const matches = matcherOf(posix.join(folder, each));
-      const found = [...program.files.keys()].filter((file) => file !== from && matches.test(file));
+      const glob = withAnyExtension(posix.join(folder, each));
+      const found = [...program.files.keys()].filter((file) => file !== from && matchesGlob(file, glob));
       if (found.length > 0) return found;
     }
     if (folder === '.' || folder === '/') return [];
@@ -95,13 +96,7 @@ function urlOf(e: Expression): Expression | null {
     : null;
 }
 
-/** A pattern as a regular expression of files of any script. */
-function matcherOf(pattern: string): RegExp {
-  const body = pattern.replace(/\.(?:[cm]?[jt]sx?|\{[^}]*\}|\*)$/, '').replace(/[.+^$()|[\]\\]/g, '\\$&');
-  const source = body.replace(/\*\*\/|\*\*|\*|\?|\{([^}]*)\}/g, (part, choices: string | undefined) =>
-    choices !== undefined
-      ? `(?:${choices.replaceAll(',', '|')})`
-      : (({ '**/': '(?:.*/)?', '**': '.*', '*': '[^/]*' } as Record<string, string>)[part] ?? '[^/]'),
-  );
-  return new RegExp(`^${source}\\.[cm]?[jt]sx?$`);
+/** Returns a pattern that matches scripts with any extension. */
+function withAnyExtension(pattern: string): string {
+  return `${pattern.replace(/\.(?:[cm]?[jt]sx?|\{[^}]*\}|\*)$/, '')}.?([cm])[jt]s?(x)`;
 }

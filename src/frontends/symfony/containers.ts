@@ -1,10 +1,11 @@
+import { isCoveredBy } from '../../core/glob.js';
 import { composerPackages, composerVersion } from '../../workspace/composer.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { entriesOf, toList, valueAt, type ConfigDocument, type ConfigValue } from './config-value.js';
 import { loadConfig, resolvePath, type LoadedConfig } from './documents.js';
 import { findEntityManagers, MANAGER_INTERFACE } from './entity-managers.js';
-import { findFiles, isCoveredBy } from './glob.js';
+import { findFiles } from './glob.js';
 import { findKernels, type Kernel } from './kernels.js';
 import { constantReader } from './php/constants.js';
 

@@ -1,3 +1,4 @@
+import { matchesGlob } from '../../core/glob.js';
 import { joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
@@ -14,29 +15,7 @@ export function globBase(glob: string): string {
   return first === -1 ? glob : joinPath('.', ...parts.slice(0, first));
 }
 
-/** Whether a glob matches a file, or a folder that holds it. */
-export function isCoveredBy(file: string, glob: string): boolean {
-  return glob === '.' || new RegExp(`^${toPattern(glob)}(?:/|$)`).test(file);
-}
-
 /** Returns the files that match a glob, sorted as Symfony loads them. */
 export function findFiles(workspace: Workspace, glob: string): readonly string[] {
-  const pattern = new RegExp(`^${toPattern(glob)}$`);
-  return filesIn(workspace, globBase(glob)).filter((file) => pattern.test(file));
-}
-
-function toPattern(glob: string): string {
-  return glob.replace(/\*\*\/|\*\*|\{((?:[^{}]|\{[^{}]*\})*)\}|\[(!?)(\w+|\w-\w)\]|[^\w/]/g, translate);
-}
-
-function translate(token: string, ...[choices, negation, characters]: (string | undefined)[]): string {
-  if (choices !== undefined) {
-    const alternatives = choices.split(/,(?![^{]*\})/);
-    return `(?:${alternatives.map(toPattern).join('|')})`;
-  }
-  if (characters !== undefined) return `[${negation === '' ? '' : '^'}${characters}]`;
-  if (token === '**/') return '(?:.*/)?';
-  if (token === '**') return '.*';
-  if (token === '*') return '[^/]*';
-  return token === '?' ? '[^/]' : `\\${token}`;
+  return filesIn(workspace, globBase(glob)).filter((file) => matchesGlob(file, glob));
 }

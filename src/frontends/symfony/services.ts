@@ -1,3 +1,4 @@
+import { isCoveredBy } from '../../core/glob.js';
 import { joinPath } from '../../workspace/paths.js';
 import {
   entriesOf,
@@ -11,7 +12,7 @@ import {
   type ConfigValue,
 } from './config-value.js';
 import { resolvePath, type Loader } from './documents.js';
-import { globBase, isCoveredBy } from './glob.js';
+import { globBase } from './glob.js';
 import type { Parameters } from './parameters.js';
 import type { ServiceArgument, ServiceDefinition, ServiceTag, SymfonySettings } from '../../ir/symfony-settings.js';
 

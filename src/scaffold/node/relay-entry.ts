@@ -1,12 +1,12 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { isCoveredBy } from '../../core/glob.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { findIn, manifestIn } from '../../workspace/style-tools.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { findTsconfig, readTsconfig, type Tsconfig } from './compiler-settings.js';
-import { globPattern } from './glob.js';
 import { extensionOf, outboxLanguage } from '../common/language.js';
 
 /** Returns the file that starts the relay, relative to the package that is deployed. */
@@ -76,15 +76,12 @@ function compiledFolder(workspace: Workspace, service: ServiceConfig, tsconfig: 
 function commonFolder(workspace: Workspace, service: ServiceConfig, tsconfig: Tsconfig | null): string {
   const { include, exclude = [] } = tsconfig?.globs ?? {};
   const home = tsconfig === null ? service.root : path.posix.dirname(tsconfig.file);
-  const matcher = (globs: readonly string[]): ((file: string) => boolean) => {
-    const patterns = globs.flatMap((glob) => [globPattern(glob), globPattern(joinPath(glob, '**/*'))]);
-    return (file) => patterns.some((pattern) => pattern.test(file));
-  };
-  const [isIncluded, isExcluded] = [matcher(include ?? [home]), matcher(exclude)];
+  const isIncluded = (file: string): boolean =>
+    (include ?? [home]).some((glob) => isCoveredBy(file, glob)) && !exclude.some((glob) => isCoveredBy(file, glob));
   const source = tsconfig?.options['allowJs'] === true ? /\.[cm]?[jt]sx?$/ : /\.[cm]?tsx?$/;
   const compiled = workspace
     .files()
-    .filter((file) => source.test(file) && !/(?:^|\/)\./.test(file) && isIncluded(file) && !isExcluded(file));
+    .filter((file) => source.test(file) && !/(?:^|\/)\./.test(file) && isIncluded(file));
   const runtime = service.runtimeImport === undefined ? (service.runtime ?? []) : [];
   const files = [...compiled, ...importedLibraries(workspace, service, tsconfig), runtime].flat();
   const folders = foldersUp(path.posix.dirname(service.outbox));

@@ -1,8 +1,9 @@
 import { posix } from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { isCoveredBy } from '../../core/glob.js';
 import type { Reason } from '../../core/outcome.js';
 import { findResources, isForProduction } from '../../frontends/symfony/containers.js';
-import { globBase, isCoveredBy, isGlob } from '../../frontends/symfony/glob.js';
+import { globBase, isGlob } from '../../frontends/symfony/glob.js';
 import { usualWiring } from './wiring.js';
 import { classFile } from '../common/php-layout.js';
 import { readGenerated } from '../../workspace/generated.js';

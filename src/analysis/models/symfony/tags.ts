@@ -1,5 +1,6 @@
 /** Computes the Symfony service tags of a class, which register it as a handler or listener. */
-import { getOrMake, oncePerText } from '../../../core/memo.js';
+import { isCoveredBy } from '../../../core/glob.js';
+import { getOrMake } from '../../../core/memo.js';
 import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { DecoratorFact, Expression } from '../../../ir/facts.js';
 import { modelState } from '../../interpreter/model-state.js';
@@ -52,7 +53,7 @@ function configuredTags(state: InterpreterState, ref: ClassRef): readonly Servic
   const tags = [
     ...[...services.values()].flatMap((service) => (service.className === name ? service.tags : [])),
     ...resourceTags.flatMap((each) =>
-      name.startsWith(each.prefix) && globPattern(each.resource).test(ref.file) ? each.tags : [],
+      name.startsWith(each.prefix) && isCoveredBy(ref.file, each.resource) ? each.tags : [],
     ),
   ];
   for (const { name: ancestor, declaration } of ancestorsOf(state, ref).values()) {
@@ -106,25 +107,3 @@ function toAttributes(
     }),
   );
 }
-
-const GLOB_TOKENS: Readonly<Record<string, string>> = {
-  '**/': '(?:.*/)?',
-  '**': '.*',
-  '*': '[^/]*',
-  '?': '[^/]',
-  '{': '(?:',
-  '}': ')',
-  ',': '|',
-};
-
-/** Symfony's `resource:` takes the files that match, and all that is in the folders that match. */
-const globPattern = oncePerText((glob) => {
-  const hasBraces = /^[^{}]*(?:\{[^{}]*\}[^{}]*)+$/.test(glob);
-  const source = glob
-    .replace(/\/$/, '')
-    .replace(
-      /\*\*\/|\*\*|[^\w/-]/g,
-      (token) => (/[{},]/.test(token) && !hasBraces ? undefined : GLOB_TOKENS[token]) ?? `\\${token}`,
-    );
-  return new RegExp(`^${source}(?:/|$)`);
-});

@@ -1,9 +1,9 @@
 import path from 'node:path';
+import { matchesGlob } from '../../../core/glob.js';
 import { ts } from '../../../core/typescript.js';
 import type { Reason } from '../../../core/outcome.js';
 import type { Dialect } from '../../../sql/tables.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
-import { matches } from '../glob.js';
 import { objectsWith, pathOf, settingOf, type Setting } from '../settings.js';
 import type { ToolProject } from '../tool.js';
 
@@ -95,8 +95,8 @@ export function obstacleIn(config: DrizzleConfig | null, table: string): Reason 
     config.tables.filter((glob) => !glob.startsWith('!')),
   ];
   const isSeen =
-    !unwanted.some((glob) => matches(glob.slice(1), table)) &&
-    (wanted.length === 0 || wanted.some((glob) => matches(glob, table)));
+    !unwanted.some((glob) => matchesGlob(table, glob.slice(1))) &&
+    (wanted.length === 0 || wanted.some((glob) => matchesGlob(table, glob)));
   return isSeen
     ? null
     : {

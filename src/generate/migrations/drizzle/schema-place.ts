@@ -1,8 +1,8 @@
 import path from 'node:path';
+import { matchesGlob } from '../../../core/glob.js';
 import type { Reason } from '../../../core/outcome.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { matches } from '../glob.js';
 import { toWords } from '../names.js';
 import type { MigrationSource } from '../tool.js';
 
@@ -31,7 +31,7 @@ export function schemaFiles(workspace: Workspace, paths: readonly string[]): rea
 
 /** Of a folder, drizzle-kit reads the files that lie directly in it. */
 function isRead(given: string, file: string): boolean {
-  return given === file || path.posix.dirname(file) === given || matches(given, file);
+  return given === file || path.posix.dirname(file) === given || matchesGlob(file, given);
 }
 
 /** In the one file that holds the schema, or else in a file of its own beside the others. */

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { matchesGlob } from '../../../core/glob.js';
 import { withLineEndsOf } from '../../../core/line-ends.js';
 import { ts } from '../../../core/typescript.js';
 import { applyEdits } from '../../../core/edit.js';
@@ -9,7 +10,6 @@ import { Project } from '../../../editing/project.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { matches } from '../glob.js';
 import { toWords } from '../names.js';
 import { pathOf, settingOf, type Setting } from '../settings.js';
 import type { MigrationSource, ToolProject } from '../tool.js';
@@ -130,5 +130,5 @@ function isFound(pattern: string, file: string): boolean {
     pattern.replace(/(^|\/)(?:dist|build)\//, '$1src/'),
     pattern.replace(/(^|\/)(?:dist|build)\//, '$1'),
   ].map((each) => each.replace(/\.js$/, '.{js,ts}'));
-  return sources.some((each) => isInFolder(file, each) || matches(each, file));
+  return sources.some((each) => isInFolder(file, each) || matchesGlob(file, each.replaceAll(', ', ',')));
 }

@@ -1,8 +1,8 @@
+import { matchesGlob } from '../../../core/glob.js';
 import type { Reason } from '../../../core/outcome.js';
 import { readDataSourceTexts, readSharedDataSourceTexts, type DataSourceText } from '../../../workspace/data-source.js';
 import { joinPath } from '../../../workspace/paths.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { matches } from '../glob.js';
 
 /** What its owner has to do in the data source for a new entity and migration. */
 export function connectionFollowUps(
@@ -62,7 +62,11 @@ function findEntityRegistration(
   for (const source of texts) {
     const list = /\bentities\s*:\s*\[([\s\S]*?)\](?=\s*[,}\n])/.exec(source.text)?.[1];
     if (list !== undefined) {
-      if (patternsOf(list, source, root).some((pattern) => matches(pattern.replace(/\.js$/, '.{js,ts}'), entityFile)))
+      if (
+        patternsOf(list, source, root).some((pattern) =>
+          matchesGlob(entityFile, pattern.replace(/\.js$/, '.{js,ts}').replaceAll(', ', ',')),
+        )
+      )
         return { kind: 'matched' };
       answer = { kind: splitItems(list).some(isComputed) ? 'computed' : 'listed', file: source.file };
     } else if (/\bautoLoadEntities\s*:\s*true\b/.test(source.text) && answer.kind === 'matched') {

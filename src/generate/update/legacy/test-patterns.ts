@@ -1,8 +1,8 @@
 import path from 'node:path';
+import { matchesGlob } from '../../../core/glob.js';
 import { foldersUp, isInFolder, joinPath } from '../../../workspace/paths.js';
 import { findIn, manifestIn } from '../../../workspace/style-tools.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { globPattern } from '../../../scaffold/node/glob.js';
 
 /** Where Jest or Vitest looks for tests. */
 export interface TestPatterns {
@@ -37,12 +37,14 @@ function toMatcher(config: string, folder: string): TestPatterns['finds'] {
   const inRoot = (each: string): string => joinPath(each.replace(/^<rootDir>\/?/, './'));
   const roots = setting('roots').map((each) => joinPath(rootDir, inRoot(each)));
   const globs = [...setting('testMatch'), ...setting('include')].filter((glob) => !glob.startsWith('!'));
-  const patterns = globs.map((glob) => globPattern(inRoot(glob)));
+  // A leading `**` also reaches the roots outside rootDir.
+  const matches = (file: string, glob: string): boolean =>
+    matchesGlob(glob.startsWith('**') ? file.replace(/^(?:\.\.\/)+/, '') : file, glob);
   const expressions = setting('testRegex').flatMap(toExpression);
   return (file) =>
     (roots.length > 0 ? roots : [rootDir]).some((each) => isInFolder(file, each)) &&
-    (patterns.length + expressions.length === 0 ||
-      patterns.some((pattern) => pattern.test(path.posix.relative(rootDir, file))) ||
+    (globs.length + expressions.length === 0 ||
+      globs.some((glob) => matches(path.posix.relative(rootDir, file), inRoot(glob))) ||
       expressions.some((expression) => expression.test(`/${file}`)));
 }
 
