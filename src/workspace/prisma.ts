@@ -1,3 +1,4 @@
+import type { ServiceConfig } from '../core/config.js';
 import { namedDatabase } from './compose.js';
 import { databaseTypes, type Database } from './data-source.js';
 import { findManifests } from './manifests.js';
@@ -34,11 +35,22 @@ export function prismaDatabase(workspace: Workspace, root: string): Database | n
 export const PRISMA_ON_MONGODB =
   "The service reaches MongoDB through Prisma. 'scan' and 'check' work, but an outbox on MongoDB needs Mongoose or the MongoDB driver.";
 
-export function isPrismaOnMongodb(workspace: Workspace, root: string): boolean {
+const MONGODB_SETTING = /\btype\s*:\s*['"]mongodb['"]|['"]@mikro-orm\/mongodb['"]/;
+
+/** Whether an ORM is connected to MongoDB: Prisma by each of its schemas, another one by a setting in the code. */
+export function isOnMongodb(workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): boolean {
+  if (orm !== 'prisma') return hasSetting(workspace, root, MONGODB_SETTING);
   const providers = datasourcesFor(workspace, root).map((file) =>
     providerIn(datasourceIn(workspace.read(file) ?? '') ?? ''),
   );
   return providers.length > 0 && providers.every((provider) => provider === 'mongodb');
+}
+
+/** Whether a script or a Prisma schema of a service, tests aside, has a setting. */
+export function hasSetting(workspace: Workspace, root: string, setting: RegExp): boolean {
+  return filesIn(workspace, root).some(
+    (file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && setting.test(workspace.read(file) ?? ''),
+  );
 }
 
 export function hasPrismaSchema(workspace: Workspace, root: string): boolean {

@@ -2,8 +2,8 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Asker } from '../../wizard/question.js';
 import type { PartialServiceConfig } from '../../workspace/config.js';
 import type { Database } from '../../workspace/data-source.js';
-import { isOfTests } from '../../workspace/paths.js';
-import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { hasSetting, isOnMongodb } from '../../workspace/prisma.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 const databases: readonly { readonly value: Database; readonly label: string }[] = [
   { value: 'postgresql', label: 'PostgreSQL' },
@@ -59,22 +59,12 @@ function lacksDatabase({ orm, database }: ServiceConfig): boolean {
   return orm !== null && database === null;
 }
 
-const mongodbSetting = /\b(?:type\s*:|provider\s*=)\s*['"]mongodb['"]|['"]@mikro-orm\/mongodb['"]/;
-
 const otherSetting =
   /\b(?:(?:type|dialect|client)\s*:|provider\s*=)\s*['"](?:mssql|sqlserver|oracle(?:db)?|cockroachdb|spanner|sap|db2|snowflake)['"]/;
 
 /** Whether only the owner can name a service's database, and it may well be one that has an outbox. */
 export function isDatabaseOpen(workspace: Workspace, service: ServiceConfig): boolean {
-  return lacksDatabase(service) && !isOnMongodb(workspace, service) && !hasSetting(workspace, service, otherSetting);
-}
-
-function isOnMongodb(workspace: Workspace, service: ServiceConfig): boolean {
-  return hasSetting(workspace, service, mongodbSetting);
-}
-
-function hasSetting(workspace: Workspace, { root }: ServiceConfig, setting: RegExp): boolean {
-  return filesIn(workspace, root).some(
-    (file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && setting.test(workspace.read(file) ?? ''),
+  return (
+    lacksDatabase(service) && !isOnMongodb(workspace, service) && !hasSetting(workspace, service.root, otherSetting)
   );
 }

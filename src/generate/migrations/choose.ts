@@ -12,7 +12,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { migrationsIn } from './existing.js';
 import { migrationTools } from './registry.js';
 import type { FoundTool, MigrationTool, ToolProject } from './tool.js';
-import { isPrismaOnMongodb, librariesOf, PRISMA_ON_MONGODB } from '../../workspace/prisma.js';
+import { isOnMongodb, librariesOf, PRISMA_ON_MONGODB } from '../../workspace/prisma.js';
 import { hasOwnConnection } from '../../workspace/standalone.js';
 import { sourceFolder } from '../../workspace/services.js';
 
@@ -127,7 +127,7 @@ export function chooseDatabase(
   given: { readonly wanted: Dialect | null; readonly detected: Dialect | null },
 ): Dialect | Reason {
   if (given.wanted !== null) return given.wanted;
-  if (given.detected === null && isPrismaOnMongodb(project.workspace, project.root))
+  if (given.detected === null && isOnMongodb(project.workspace, { root: project.root, orm: 'prisma' }))
     return { code: 'unsupported-database', message: PRISMA_ON_MONGODB };
   const hint =
     "Name it with '--database postgresql', 'mysql', 'mariadb' or 'sqlite', or for good as 'database' of the service in outboxify.json.";

@@ -1,5 +1,5 @@
 /** Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. */
-import { isPrismaOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
+import { isOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findOldDriver } from '../../../scaffold/node/compiler-settings.js';
@@ -87,7 +87,7 @@ export function checkDatabase(given: PlanState): { readonly state: PlanState; re
       'database-unsupported',
       `'${limited.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
     );
-  else if (service.database === null && isPrismaOnMongodb(code.context.workspace, service.root))
+  else if (service.database === null && isOnMongodb(code.context.workspace, { ...service, orm: 'prisma' }))
     verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
   else if (service.database === null || service.database === 'sqlite')
     verdict.refuse(
