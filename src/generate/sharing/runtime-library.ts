@@ -1,10 +1,10 @@
 // A library that the services already build and ship can take their run time without a change to builds or images.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { matchesGlob } from '../../core/glob.js';
 import { findSpecifiers } from '../../core/import-specifiers.js';
 import { projectOf } from '../../editing/project.js';
 import { findTsconfig, readTsconfig } from '../../scaffold/node/compiler-settings.js';
-import { globPattern } from '../../scaffold/node/glob.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { findLibrary, packageOf, readManifest } from '../../workspace/libraries.js';
@@ -167,7 +167,7 @@ function builtFolder(workspace: Workspace, root: string, runtime: string, servic
   const probe = joinPath(runtime, 'pool/pool.ts');
   const isBuilt =
     isInFolder(joinPath(root, String(readManifest(workspace, root)['main'])), outDir) &&
-    globs.include?.some((glob) => isInFolder(probe, glob) || globPattern(glob).test(probe)) === true &&
+    globs.include?.some((glob) => isInFolder(probe, glob) || matchesGlob(probe, glob)) === true &&
     COMPILER_OPTIONS.every((option) => String(options[option]) === String(theirs[option]));
   return isBuilt ? joinPath(outDir, path.posix.relative(rootDir, runtime)) : null;
 }

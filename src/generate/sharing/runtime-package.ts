@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { UsageError } from '../../core/errors.js';
+import { matchesGlob } from '../../core/glob.js';
 import { findTsconfig } from '../../scaffold/node/compiler-settings.js';
-import { globPattern } from '../../scaffold/node/glob.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { readManifest } from '../../workspace/libraries.js';
@@ -95,7 +95,7 @@ function workspaceRange(workspace: Workspace, folder: string): string {
           .exec(pnpm)?.[0]
           .slice('packages:'.length)
           .match(/[!\w.*][\w@./*-]*/g) ?? []);
-  if (!globs.some((glob) => globPattern(joinPath(glob)).test(folder)))
+  if (!globs.some((glob) => matchesGlob(folder, joinPath(glob))))
     refuse(
       `'${folder}' would not be a package of this workspace.`,
       `Choose a folder that ${pnpm === null ? "'workspaces' in package.json" : 'pnpm-workspace.yaml'} covers, or add it there.`,
