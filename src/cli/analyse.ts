@@ -2,6 +2,7 @@ import type { AnalyseOptions } from '../analysis/analyse.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { CommandContext } from './context.js';
 import { progressPrinter } from './progress-line.js';
+import type { Analyser } from '../generate/project.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 
@@ -18,4 +19,8 @@ export async function analyseProject(context: Context, options: Pick<AnalyseOpti
   } finally {
     context.out.progress(null);
   }
+}
+
+export function analyserOf({ out }: Pick<CommandContext, 'out'>): Analyser {
+  return { analyse: (project) => analyseProject({ ...project, out }), progress: (text) => out.progress(text) };
 }

@@ -1,6 +1,6 @@
 import { groupBy } from './group.js';
 import { oncePerObject } from './memo.js';
-import type { Finding, Handler, Subscriber } from './finding.js';
+import type { Handler, Subscriber } from './finding.js';
 import type { Place, Span } from './place.js';
 
 /** Something that a command can be told to work on. */
@@ -30,11 +30,6 @@ export function labelOf(named: Named, all: readonly Named[]): string {
 /** Whether a person who names a place means this: the line where it begins, or `extra` lines that belong to it. */
 export function isAt(subject: string, { file, line }: Place, extra: readonly Place[] = []): boolean {
   return [{ file, line }, ...extra].some((place) => subject.replace(/^\.\//, '') === lineSubject(place));
-}
-
-/** Whether a person who names a place means this finding: the line of its handler, or one that its path leads over. */
-export function isFindingAt(subject: string, { handler, publish, witness }: Finding): boolean {
-  return isAt(subject, handler, [publish, ...publish.path, ...witness.filter(({ role }) => role !== 'crash')]);
 }
 
 function wordFor(named: Named, all: readonly Named[]): string | null {

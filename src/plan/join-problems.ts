@@ -1,15 +1,11 @@
 import type { ServiceConfig } from '../core/config.js';
-import { invocation, shellWord } from '../core/invocation.js';
-import { canJoin } from '../scaffold/node/join.js';
+import { invocation } from '../core/invocation.js';
+import { joinCommand, canJoin } from '../scaffold/node/join.js';
 import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
 import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { poolNotJoined, schemaNotNamed, type CodeRule } from '../check/code-rules.js';
 import type { KeyedProblem } from './ratchet.js';
-
-export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
-  return `${invocation} update --join --service ${shellWord(name)} --write`;
-}
 
 /** Names a service whose scopes miss its pool, its replicas or its tables. */
 export function joinProblems(workspace: Workspace, service: ServiceConfig): readonly KeyedProblem[] {

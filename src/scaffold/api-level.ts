@@ -15,6 +15,7 @@ const FEATURES = {
   phpInterfaces: 3,
   indirectWrites: 4,
   phpAfterCommit: 4,
+  sessionSettings: 4,
   quietScope: 5,
   recovery: 5,
 } as const;

@@ -63,6 +63,11 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
   }
 }
 
+/** True if the service is set up. Only one with code lacks a `runtime`, and that code may be older than records. */
+export function hasGeneratedCode(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
+  return service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
+}
+
 /** Returns the recorded API level, without unpacking the record's files. */
 export function readApiLevel(workspace: Pick<Workspace, 'read'>, service: Pick<Placed, 'outbox'>): number | undefined {
   const { apiLevel } = toObject(parseLooseJson(workspace.read(generatedFile(service)) ?? '{}'));

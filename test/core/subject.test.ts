@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { handlerSubject, isAt, isFindingAt, labelOf, subscriberSubject } from '../../src/core/subject.js';
+import { handlerSubject, isAt, labelOf, subscriberSubject } from '../../src/core/subject.js';
 import type { Handler, Subscriber } from '../../src/core/finding.js';
 import { lostEvent } from '../report/sample.js';
+import { namesOfFinding } from '../../src/core/look-up.js';
 
 const handler = (name: string, file = 'src/a.ts', start = 10): Handler => ({
   name,
@@ -55,6 +56,7 @@ test('a place is the line of a function, or one of its path', () => {
   expect(isAt('./src/a.ts:10', handler('x'))).toBe(true);
   expect(isAt('src/a.ts:1', handler('x'))).toBe(false);
   const { handler: of, publish } = lostEvent;
+  const isFindingAt = (place, finding) => namesOfFinding(place, finding).isAt;
   expect(isFindingAt(`${of.file}:${of.line}`, lostEvent)).toBe(true);
   expect(isFindingAt(`${publish.file}:${publish.line}`, lostEvent)).toBe(true);
   expect(isFindingAt(`${of.file}:99999`, lostEvent)).toBe(false);

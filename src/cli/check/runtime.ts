@@ -12,6 +12,7 @@ import type { CommandContext } from '../context.js';
 import { withSettings } from '../../scaffold/node/settings.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
 import { renderAgain } from '../../generate/update/render.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
 /** Warns of each edited file of a run time, and of each run time that differs from this version's. */
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
@@ -58,8 +59,8 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
     if (!isRuntimeCode(service, file)) continue;
     const recorded = generated.files.get(path.posix.relative(service.outbox, file));
     if (text !== null && isSameCode(file, withLf(text), content)) continue;
-    // The team may edit and delete the files of a flat folder, so only its record counts.
-    if (service.runtime === undefined) {
+    // Where the team may edit and delete files, only the record counts.
+    if (!layoutOf(service).separatesRuntime) {
       if (recorded !== undefined && !isAsRecorded(file, recorded, content)) outdated.push(file);
     } else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) outdated.push(file);
     else

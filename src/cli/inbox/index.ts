@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
-import { nearestNames } from '../../core/nearest.js';
 import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { describeMissingId, findMissingIds } from '../../plan/missing-ids.js';
@@ -25,6 +24,7 @@ import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
 import { wantsCommit } from '../git/flags.js';
 import { earlierConsumerNotes } from '../rewrite/earlier-consumer.js';
+import { didYouMean, lookUp } from '../../core/look-up.js';
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {
@@ -169,30 +169,17 @@ function titleByDestination({ isInline, destination, file }: Subscriber, all: re
 }
 
 function findSubscriber(subscribers: readonly Subscriber[], subject: string): Subscriber {
-  const matches: readonly ((subscriber: Subscriber) => boolean)[] = [
-    ({ name }) => name === subject,
-    ({ file, name }) => `${file}#${name}` === subject,
-    ({ name }) => name.split('.').at(-1) === subject,
-    ({ destination }) => destination === subject,
-    ({ file, destination }) => `${file}#${destination ?? ''}` === subject,
-    (subscriber) => isAt(subject, subscriber),
-  ];
-  for (const isMatch of matches) {
-    const found = subscribers.filter(isMatch);
-    const [first, second] = found;
-    if (first === undefined) continue;
-    if (second === undefined || (second.file === first.file && second.span.start === first.span.start)) return first;
-    throw new UsageError(
-      `'${subject}' is the name of several subscribers: ${distinct(first, second)} and ${distinct(second, first)}.`,
-      { code: 'ambiguous-subscriber', hint: `Name one as '${distinct(first, second)}'.` },
-    );
-  }
-  const near = nearestNames(subject, [...new Set(subscribers.map(({ name }) => name))]);
-  const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`No subscriber is called '${subject}'.`, {
-    code: 'unknown-subscriber',
-    hint: `${meant}'outboxify scan --format json' lists them.`,
-  });
+  const [first, second] = lookUp(subscribers, subject, (each) => ({ ...each, isAt: isAt(subject, each) }));
+  if (first === undefined)
+    throw new UsageError(`No subscriber is called '${subject}'.`, {
+      code: 'unknown-subscriber',
+      hint: `${didYouMean(subject, subscribers)}'outboxify scan --format json' lists them.`,
+    });
+  if (second === undefined || isSameFunction(first, second)) return first;
+  throw new UsageError(
+    `'${subject}' is the name of several subscribers: ${distinct(first, second)} and ${distinct(second, first)}.`,
+    { code: 'ambiguous-subscriber', hint: `Name one as '${distinct(first, second)}'.` },
+  );
 }
 
 /** What tells a subscriber from another: its file and name, or what it subscribes to, or its line. */

@@ -8,6 +8,7 @@ import type { TableRole } from '../../sql/tables.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
 interface Result {
   readonly options: MigrationOptions;
@@ -111,6 +112,6 @@ export function nextSteps(
   if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;
   // Without withOutbox, the codemods are written for TypeORM.
   if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
-    return `${first} Then call 'store' of ${outbox}${runtime === undefined ? '/store.ts' : ''} in the transaction that saves, and name the type in routes.ts.`;
+    return `${first} Then call 'store' of ${outbox}${layoutOf({ runtime }).hasEntry ? '' : '/store.ts'} in the transaction that saves, and name the type in routes.ts.`;
   return `${first} Then run 'outboxify rewrite ${all}' to see which handlers can be rewritten.`;
 }

@@ -1,13 +1,13 @@
 import { UsageError } from '../../core/errors.js';
 import { invocation } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
-import { nearestNames } from '../../core/nearest.js';
 import type { Protection } from '../../core/outcome.js';
 import { matchRecord, type Target } from '../../prove/match.js';
 import type { TraceRecord } from '../../prove/record.js';
 import type { Locate } from '../../workspace/source-maps.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { ReadProject } from '../facts.js';
+import { didYouMean, lookUp } from '../../core/look-up.js';
 
 /** A handler that gets a line of the result. */
 export interface Subject extends Target {
@@ -57,21 +57,16 @@ export function chooseSubjects(all: readonly Subject[], names: readonly string[]
 
 function findNamed(all: readonly Subject[], given: string): readonly Subject[] {
   const [, inFile, atLine] = /^(?:\.\/)?(.+):(\d+)$/.exec(given) ?? [];
-  const tests: readonly ((subject: Subject) => boolean)[] = [
-    ({ file, name }) => given === name || given === `${file}#${name}`,
-    ({ findingIds }) => given.length >= 4 && findingIds.some((id) => id.startsWith(given)),
-    ({ file, line, lastLine }) => file === inFile && line <= Number(atLine) && Number(atLine) <= lastLine,
-    ({ name }) => name.split('.').at(-1) === given,
-  ];
-  const test = tests.find((each) => all.some(each));
-  if (test !== undefined) return all.filter(test);
-  const [near] = nearestNames(
-    given,
-    all.map(({ name }) => name),
-  );
+  const found = lookUp(all, given, ({ file, name, findingIds, line, lastLine }) => ({
+    file,
+    name,
+    ids: findingIds,
+    isAt: file === inFile && line <= Number(atLine) && Number(atLine) <= lastLine,
+  }));
+  if (found.length > 0) return found;
   throw new UsageError(`No rewritten handler is called '${given}'.`, {
     code: 'unknown-handler',
-    hint: `${near === undefined ? '' : `Did you mean '${near}'? `}'${invocation} status' lists the handlers with their stages.`,
+    hint: `${didYouMean(given, all)}'${invocation} status' lists the handlers with their stages.`,
   });
 }
 

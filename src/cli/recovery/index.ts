@@ -22,7 +22,7 @@ import { assertServices, openContext, type CommandContext } from '../context.js'
 import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { recoverySummary } from '../git/summaries.js';
-import { NOTICE } from '../migration/recovery.js';
+import { NOTICE } from '../../generate/set-up/recovery.js';
 import type { RecoveryOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { planNodeRecovery, refusedPlan, type RecoveryPlan } from './node.js';

@@ -8,7 +8,6 @@ import { planEntry } from '../../scaffold/node/entry.js';
 import { codeFile } from '../../scaffold/common/language.js';
 import { recoveryExports, renderRecoveryFiles, withCutOverNeeded } from '../../scaffold/node/recovery.js';
 import { olderCode } from '../../generate/relay/older-code.js';
-import { joinCommand } from '../../plan/join-problems.js';
 import { contextFor } from '../../rewrite/engine/context.js';
 import { toChanges } from '../../rewrite/engine/verification.js';
 import { recoverEarlierScopes } from '../../rewrite/typescript/earlier-scopes.js';
@@ -18,6 +17,8 @@ import { isJoined } from '../../workspace/joins.js';
 import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import type { CommandContext } from '../context.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { joinCommand } from '../../scaffold/node/join.js';
 
 /** The changes that add recovery to a service. */
 export interface RecoveryPlan {
@@ -76,7 +77,7 @@ async function findObstacles(context: CommandContext, service: ServiceConfig): P
   const { workspace } = context;
   const { name } = service;
   const update = `${invocation} update --service ${shellWord(name)}`;
-  if (service.runtime === undefined)
+  if (!layoutOf(service).allowsRecovery)
     return [
       {
         code: 'older-code',

@@ -38,6 +38,7 @@ import { symfonyDelivery } from './symfony-cdc.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
 import { assertParts } from '../../generate/relay/parts.js';
 import { analyseProject } from '../analyse.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
 export async function runSymfonyRelay(
@@ -167,8 +168,8 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
   const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
-  // The flat layout gets the leader as soon as it can run.
-  const addsLeader = options.leader !== undefined || (service.runtime === undefined && hasLock(context, service));
+  // A relay with all parts gets the leader as soon as it can run.
+  const addsLeader = options.leader !== undefined || (!layoutOf(service).choosesParts && hasLock(context, service));
   const wishes = { deploy: options.deploy, with: [...(options.with ?? []), ...(addsLeader ? ['leader'] : [])] };
   const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }, wishes));
   const foreign = files.filter(({ file, content }) => {

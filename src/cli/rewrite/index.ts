@@ -1,8 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { isMail, type Finding } from '../../core/finding.js';
-import { nearestNames } from '../../core/nearest.js';
-import { handlerSubject, isFindingAt } from '../../core/subject.js';
+import { isSameFunction, handlerSubject } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
@@ -27,6 +26,7 @@ import { publishProof } from './publish-proof.js';
 import { wantsCommit } from '../git/flags.js';
 import { readProofs } from '../../workspace/proofs.js';
 import { isOneOff } from '../../core/one-off.js';
+import { namesOfFinding, didYouMean, lookUp } from '../../core/look-up.js';
 
 /** `outboxify rewrite <handler> --to <stage>` and `outboxify rewrite --all` */
 export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
@@ -166,37 +166,22 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   return options.integrationEvent === true && finding.stage === to ? asIntegrationJob(workspace, 'rewrite', job) : job;
 }
 
-/** The handler that a person means: by its name, the last part of it, a place in it, or the id of a finding. */
+/** Returns a finding of the one handler that the argument names. */
 function findHandler(findings: readonly Finding[], subject: string): Finding {
-  const matches: readonly ((finding: Finding) => boolean)[] = [
-    ({ handler }) => handler.name === subject,
-    ({ handler }) => `${handler.file}#${handler.name}` === subject,
-    ({ id }) => /^[0-9a-f]{4,}$/i.test(subject) && id.startsWith(subject.toLowerCase()),
-    (finding) => isFindingAt(subject, finding),
-    ({ handler }) => handler.name.split('.').at(-1) === subject,
-  ];
-  for (const isMatch of matches) {
-    const found = findings.filter(isMatch);
-    const first = found.find(({ publish }) => !isMail(publish)) ?? found[0];
-    if (first === undefined) continue;
-    const other = found.find(
-      ({ handler }) => handler.file !== first.handler.file || handler.span.start !== first.handler.span.start,
-    );
-    if (other === undefined) return first;
-    const all = findings.map(({ handler }) => handler);
-    const names = [first, other].map(({ id, handler }) => handlerSubject(handler, id, all));
-    throw new UsageError(
-      `'${subject}' is the name of several handlers: ${[first, other].map(({ handler }, index) => `${names[index] ?? ''} (${handler.file}:${handler.line})`).join(' and ')}.`,
-      {
-        code: 'ambiguous-handler',
-        hint: `Name one as '${names[0] ?? ''}'.`,
-      },
-    );
-  }
-  const near = nearestNames(subject, [...new Set(findings.map(({ handler }) => handler.name))]);
-  const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`No handler with a dual write is called '${subject}'.`, {
-    code: 'unknown-handler',
-    hint: `${meant}'outboxify scan' lists them.`,
+  const all = findings.map(({ handler }) => handler);
+  const found = lookUp(findings, subject, (finding) => namesOfFinding(subject, finding));
+  const first = found.find(({ publish }) => !isMail(publish)) ?? found[0];
+  if (first === undefined)
+    throw new UsageError(`No handler with a dual write is called '${subject}'.`, {
+      code: 'unknown-handler',
+      hint: `${didYouMean(subject, all)}'outboxify scan' lists them.`,
+    });
+  const other = found.find(({ handler }) => !isSameFunction(handler, first.handler));
+  if (other === undefined) return first;
+  const nameOf = ({ id, handler }: Finding): string => handlerSubject(handler, id, all);
+  const both = [first, other].map((each) => `${nameOf(each)} (${each.handler.file}:${each.handler.line})`);
+  throw new UsageError(`'${subject}' is the name of several handlers: ${both.join(' and ')}.`, {
+    code: 'ambiguous-handler',
+    hint: `Name one as '${nameOf(first)}'.`,
   });
 }

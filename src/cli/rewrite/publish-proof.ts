@@ -17,6 +17,7 @@ import { newBranchName, type Saved } from '../git/save.js';
 import type { RewriteOptions } from '../options.js';
 import type { Analysed } from './job.js';
 import { PROOF_TITLE, proofSection, uncommittedProofFiles } from './proof.js';
+import { lookUp } from '../../core/look-up.js';
 
 /** Commits the result and, with `--pr`, brings it to the pull request. Null if the command asks for a rewrite instead. */
 export async function publishProof(project: Analysed, options: RewriteOptions, subject: string): Promise<Saved | null> {
@@ -44,10 +45,10 @@ export async function publishProof(project: Analysed, options: RewriteOptions, s
 }
 
 function findNamed(handlers: readonly HandlerState[], subject: string): HandlerState | undefined {
-  const exact = handlers.filter(
-    (each) => [each.subject, each.name, `${each.file}#${each.name}`].includes(subject) || isAt(subject, each),
-  );
-  const found = exact.length > 0 ? exact : handlers.filter(({ name }) => name.split('.').at(-1) === subject);
+  const found = lookUp(handlers, subject, (each) => ({
+    ...each,
+    isAt: each.subject === subject || isAt(subject, each),
+  }));
   return found.length === 1 ? found[0] : undefined;
 }
 

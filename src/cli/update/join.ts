@@ -1,17 +1,18 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin, joinExports } from '../../scaffold/node/join.js';
+import { joinCommand, canJoin, joinExports } from '../../scaffold/node/join.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { prepareJoin, removeEnlistCalls } from '../join.js';
+import { prepareJoin, removeEnlistCalls } from '../../generate/join/prepare-join.js';
 import type { UpdatePlan } from '../../generate/update/plan.js';
 import { recordFiles } from '../../generate/update/record.js';
 import { planEntry } from '../../scaffold/node/entry.js';
 import { joinPath } from '../../workspace/paths.js';
 import { findFilesBelow } from '../../scaffold/legacy/api-level.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { analyserOf } from '../analyse.js';
 
 const WHAT_CHANGES =
   "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.";
@@ -28,7 +29,12 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   if (older !== undefined)
     return stop(`'${older}' is not that of this version. Move it away, run this again, and copy your edits.`);
   const { tables } = plan.generated;
-  const { changes, code, obstacle, notes = [] } = await prepareJoin({ ...context, workspace }, service, tables);
+  const {
+    changes,
+    code,
+    obstacle,
+    notes = [],
+  } = await prepareJoin(analyserOf(context), { ...context, workspace }, service, tables);
   const missing = code.filter(({ file }) => workspace.read(file) === null);
   const added = await formatNewChanges(
     workspace,
@@ -60,7 +66,7 @@ function toJoinByHand(service: ServiceConfig, obstacle: string): Reason {
   const why = obstacle.replace(/^./, (first) => first.toUpperCase());
   return notJoined(
     service,
-    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}${service.runtime === undefined ? '/join' : ''}' where it is made, and run '${joinCommand(service)}' again.`,
+    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}${layoutOf(service).hasEntry ? '' : '/join'}' where it is made, and run '${joinCommand(service)}' again.`,
   );
 }
 

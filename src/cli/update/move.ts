@@ -4,13 +4,12 @@ import { readConfig } from '../../workspace/config.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import { ownRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
-import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import type { UpdateOptions } from '../options.js';
 import { planNodeMove } from '../../generate/legacy/move-node.js';
 import { planUpdate, type UpdatePlan } from '../../generate/update/plan.js';
-import { planSymfonyMove } from '../../generate/legacy/symfony/move.js';
+import { findSymfonyMove, planSymfonyMove } from '../../generate/legacy/symfony/move.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** Returns the service with its run time where it belongs; null if it is there. */
@@ -19,8 +18,7 @@ export function findMove(
   service: ServiceConfig,
   options: UpdateOptions,
 ): ServiceConfig | null {
-  if (service.orm === 'doctrine')
-    return service.runtime === undefined ? { ...service, runtime: joinPath(service.outbox, 'Runtime') } : null;
+  if (service.orm === 'doctrine') return findSymfonyMove(service);
   if (libraryOutboxes(workspace).includes(service.outbox)) return null;
   const stated = readConfig(cwd, options.config).services.find(({ root }) => root === service.root);
   const { runtime = ownRuntime(service), runtimeImport } = stated ?? service;

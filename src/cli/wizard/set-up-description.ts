@@ -6,7 +6,7 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { quoteProse, type Description, type Quote, type Section } from '../git/description.js';
 import { setUpSubject } from '../git/summaries.js';
-import { NOTICE } from '../migration/recovery.js';
+import { NOTICE } from '../../generate/set-up/recovery.js';
 
 /** What the commands of one set-up have done together. */
 export interface SetUp {

@@ -41,6 +41,7 @@ import { findProducerOptions } from './producer-options.js';
 import { readServiceRecovery } from './service-recovery.js';
 import { chooseTransports, findPeers } from './transports.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
 /** What a relay is to be made for. */
 export interface Wanted extends UnitWishes {
@@ -242,12 +243,12 @@ function findCheckedRuntime(service: ServiceConfig, known: GeneratedCode | null)
   return hasOutboxCheck(known?.files.keys()) ? service.runtime : undefined;
 }
 
-/** The flat layout has no `relay/parts`, and one that the team has edited stays as it is. */
+/** A `relay/parts` that the team has edited stays as it is. */
 function canChooseParts({ workspace }: Project, service: ServiceConfig, known: GeneratedCode | null): boolean {
   const file = codeFile(workspace, service, 'relay/parts');
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
-  return service.runtime !== undefined && (text === null || isAsRecorded(file, written, text));
+  return layoutOf(service).choosesParts && (text === null || isAsRecorded(file, written, text));
 }
 
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */

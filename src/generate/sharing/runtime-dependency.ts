@@ -12,6 +12,7 @@ import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
+import { hasGeneratedCode } from '../../workspace/generated.js';
 
 /** `init --runtime package`. The dependency is what a package.json of the project has for it, or else a tarball in the root. */
 export function dependOnRuntime(workspace: Workspace, given: readonly ServiceConfig[]): Sharing {
@@ -48,7 +49,7 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
 function findObstacle(workspace: Workspace, service: ServiceConfig, all: readonly ServiceConfig[]): string | null {
   const recorded = recordedRuntime(workspace, service.outbox);
   if (recorded !== null && usesPackage(recorded)) return null;
-  if (recorded !== null || service.runtime === undefined)
+  if (hasGeneratedCode(workspace, service))
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
   if (all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
     return `Other code imports '${service.name}', and the package serves one service in a process.`;

@@ -4,7 +4,6 @@ import { groupBy } from '../../core/group.js';
 import { projectOf } from '../../editing/project.js';
 import { runtimeKind } from '../../scaffold/node/runtime-kind.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
-import { generatedFile } from '../../workspace/generated.js';
 import { sharesRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { packageOf, readManifest } from '../../workspace/libraries.js';
 import { findManifests } from '../../workspace/manifests.js';
@@ -16,6 +15,7 @@ import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { filesImportedBy, findRuntimeLibrary, type Group } from './runtime-library.js';
 import { planRuntimePackage, refuse } from './runtime-package.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
+import { hasGeneratedCode } from '../../workspace/generated.js';
 
 export interface Sharing {
   readonly services: readonly ServiceConfig[];
@@ -30,8 +30,7 @@ export function shareRuntimes(
   wish: string | false | undefined,
 ): Sharing {
   if (wish === false) return { services: given.map(withoutRuntime), changes: [], notes: [] };
-  const hasCode = (service: ServiceConfig): boolean =>
-    service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
+  const hasCode = (service: ServiceConfig): boolean => hasGeneratedCode(workspace, service);
   const open = given.filter(
     (each) => canShare(workspace, each) && (wish === undefined ? !hasCode(each) && !sharesRuntime(each) : true),
   );

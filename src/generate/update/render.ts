@@ -64,9 +64,8 @@ export function renderAgain(
   };
   const rendered = [
     ...renderRecordedTests(workspace, service, tables, files),
-    ...(service.runtime === undefined
-      ? renderFlatRuntime(workspace, service, tables, { has, hasDelivery })
-      : renderUsedRuntime(workspace, service, tables, files.keys())),
+    ...(renderFlatRuntime(workspace, service, tables, { has, hasDelivery }) ??
+      renderUsedRuntime(workspace, service, tables, files.keys())),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))
       ? [
           ...renderRelayFiles(service, tables, relay),

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { createTwoFilesPatch, applyPatch, parsePatch, reversePatch } from 'diff';
 import { ToolError, UsageError } from '../../core/errors.js';
-import { nearestNames } from '../../core/nearest.js';
 import type { Change } from '../../workspace/sink.js';
 import { listFolder } from '../../workspace/folder.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../../editing/style.js';
+import { lookUp, didYouMean } from '../../core/look-up.js';
 
 /** What it takes to give one file back. */
 export interface UndoFile {
@@ -72,46 +72,36 @@ export function recordText({ name, file, destination, stage, id }: UndoSubject, 
  * Throws when there is none, and when several handlers are called so.
  */
 export function findRecord(workspace: Workspace, subject: string, stages: readonly string[]): UndoRecord {
-  const records = undoRecords(workspace);
-  const matches: readonly ((record: UndoRecord) => boolean)[] = [
-    ({ name }) => name === subject,
-    ({ file, name }) => `${file}#${name}` === subject,
-    ({ name }) => name.split('.').at(-1) === subject,
-    ({ destination }) => destination === subject,
-    ({ file, destination }) => `${file}#${destination ?? ''}` === subject,
-    ({ id }) => id !== null && /^[0-9a-f]{4,}$/i.test(subject) && id.startsWith(subject.toLowerCase()),
-  ];
-  for (const isMatch of matches) {
-    const found = records.filter((record) => stages.includes(record.stage) && isMatch(record));
-    const [first] = found;
-    if (first === undefined) continue;
-    const other = found.find(
-      (record) =>
-        record.file !== first.file ||
-        record.name !== first.name ||
-        record.destination !== first.destination ||
-        record.id !== first.id,
-    );
-    if (other !== undefined) {
-      const isSameName = first.file === other.file && first.name === other.name;
-      const full = (record: UndoRecord): string =>
-        record.id ?? `${record.file}#${isSameName ? (record.destination ?? record.name) : record.name}`;
-      throw new UsageError(`'${subject}' names several rewrites: ${full(first)} and ${full(other)}.`, {
-        code: 'ambiguous-rewrite',
-        hint: `Name one as '${full(first)}'.`,
-      });
-    }
-    const byStage = stages.flatMap((stage) => found.filter((record) => record.stage === stage));
-    return byStage[0] ?? first;
+  const records = undoRecords(workspace).filter(({ stage }) => stages.includes(stage));
+  const found = lookUp(records, subject, (record) => ({
+    ...record,
+    ids: record.id === null ? [] : [record.id],
+    isAt: false,
+  }));
+  const [first] = found;
+  if (first === undefined)
+    throw new UsageError(`There is no rewrite of '${subject}' to undo.`, {
+      code: 'nothing-to-undo',
+      hint: `${didYouMean(subject, records)}Rewrites are recorded in '${folder}'; without a record, take the change back with git.`,
+    });
+  const other = found.find(
+    (record) =>
+      record.file !== first.file ||
+      record.name !== first.name ||
+      record.destination !== first.destination ||
+      record.id !== first.id,
+  );
+  if (other !== undefined) {
+    const isSameName = first.file === other.file && first.name === other.name;
+    const full = (record: UndoRecord): string =>
+      record.id ?? `${record.file}#${isSameName ? (record.destination ?? record.name) : record.name}`;
+    throw new UsageError(`'${subject}' names several rewrites: ${full(first)} and ${full(other)}.`, {
+      code: 'ambiguous-rewrite',
+      hint: `Name one as '${full(first)}'.`,
+    });
   }
-  const near = nearestNames(subject, [
-    ...new Set(records.filter(({ stage }) => stages.includes(stage)).map(({ name }) => name)),
-  ]);
-  const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`There is no rewrite of '${subject}' to undo.`, {
-    code: 'nothing-to-undo',
-    hint: `${meant}Rewrites are recorded in '${folder}'; without a record, take the change back with git.`,
-  });
+  const byStage = stages.flatMap((stage) => found.filter((record) => record.stage === stage));
+  return byStage[0] ?? first;
 }
 
 /** The rewrites of the project that are recorded. Throws on a record that can't be read. */

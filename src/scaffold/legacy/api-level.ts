@@ -20,6 +20,7 @@ const LIBRARY: readonly Sign[] = [
 const NODE: readonly Sign[] = [
   // PostgreSQL's client has the same file name, and did not change.
   [4, ['pool/client'], /\bprepare\b|^(?![^]*mysql)/i],
+  [4, ['pool/lease'], /BorrowerSettings/],
   [4, ['pool/mongodb-client'], /BulkOp/],
   [4, ['pool/postgres-js'], /[.']file\b/],
   [5, ['scope'], /\bquiet\b/],
@@ -51,6 +52,7 @@ const PHP: readonly Sign[] = [
   [3, ['Routing/Whitelist', 'Storage/OutboxMessageFactory'], /findMapping/],
   [3, ['Messenger/ReceivedEventIds'], /function share/],
   [4, ['Outbox', 'Scope/Scopes'], /function afterCommit\(/],
+  [4, ['Scope/Scopes'], /->tracer/],
   [5, ['Outbox'], /function quiet\(/],
   [5, ['Scope/Scopes'], /function runJoined\(/],
   [5, ['Scope/Scope'], /QuietScope/],

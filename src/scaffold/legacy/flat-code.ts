@@ -1,6 +1,9 @@
 // Releases 0.1 and 0.2 wrote all code into one folder. Such a project gets today's files there, with the exports that they had.
 import path from 'node:path';
 import { oncePerText } from '../../core/memo.js';
+import type { NewFile } from '../../core/outcome.js';
+import type { Layout } from '../../workspace/layout.js';
+import { joinPath } from '../../workspace/paths.js';
 import { readTemplate } from '../common/files.js';
 import { onlyRouteTypes } from './route-types.js';
 
@@ -55,6 +58,17 @@ export function toFlat(name: string, text: string): string {
 /** Returns a `routes.ts` without routes, with the types for these transports. */
 export function flatRoutes(transports: readonly string[]): string {
   return onlyRouteTypes(readTemplate('legacy/routes.ts'), transports);
+}
+
+/** Returns the `routes.ts` of a flat folder; null for any other layout. */
+export function renderFlatRoutes({ outbox, runtime }: Layout, transports: readonly string[]): NewFile | null {
+  return runtime === undefined ? { file: path.posix.join(outbox, 'routes.ts'), content: flatRoutes(transports) } : null;
+}
+
+/** Returns the README of a flat folder; null for any other layout. */
+export function renderFlatReadme({ outbox, runtime }: Layout, fill: (text: string) => string): NewFile | null {
+  if (runtime !== undefined) return null;
+  return { file: joinPath(outbox, 'README.md'), content: fill(readTemplate('legacy/README.md')) };
 }
 
 /** False for the files that only one of the two tables brings. The set-up of the second table finds the others in place. */

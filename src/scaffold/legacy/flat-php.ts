@@ -4,13 +4,26 @@ import { renderSetting } from '../common/php-settings.js';
 import { mustReplace, readSource } from '../common/php-sources.js';
 import type { SymfonyTarget } from '../common/php-target.js';
 
-export const NEVER_IN_FLAT =
-  /^(?:(?:Outbox|Storage)Settings\.php|\w+Methods\.php|README\.md|\.gitattributes|SelfTest\/.*)$/;
+const NEVER_IN_FLAT = /^(?:(?:Outbox|Storage)Settings\.php|\w+Methods\.php|README\.md|\.gitattributes|SelfTest\/.*)$/;
 
 /** The optional classes that the flat layout has whether they are used or not. */
-export const ALWAYS_IN_FLAT = /^(?:ClientCall|Testing\/\w+|Relay\/OrderedRows|Relay\/BackPressure)\.php$/;
+const ALWAYS_IN_FLAT = /^(?:ClientCall|Testing\/\w+|Relay\/OrderedRows|Relay\/BackPressure)\.php$/;
 
-export function renderFlatClass(target: SymfonyTarget, name: string): string {
+/** Returns undefined for any other layout. */
+export function isAlwaysInFlat({ runtime }: Placed, name: string): boolean | undefined {
+  return runtime === undefined ? ALWAYS_IN_FLAT.test(name) : undefined;
+}
+
+/** Returns those of the named classes that a flat folder has, each with its text; null for any other layout. */
+export function renderFlatClasses(
+  target: SymfonyTarget,
+  names: readonly string[],
+): (readonly [string, string])[] | null {
+  if (target.service.runtime !== undefined) return null;
+  return names.filter((name) => !NEVER_IN_FLAT.test(name)).map((name) => [name, renderFlatClass(target, name)]);
+}
+
+function renderFlatClass(target: SymfonyTarget, name: string): string {
   const needlessImports = name.includes('/') ? /^use App\\Outbox\\\w+Settings;\n/gm : /^use App\\Outbox\\\w+;\n/gm;
   return flattenNames(name.endsWith('boxInterface.php') ? renderInterface(name) : readSource(name))
     .replace(/\b(?:Outbox|Storage)Settings::(\w+)/g, (_, setting: string) => renderSetting(target, setting))

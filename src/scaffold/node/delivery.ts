@@ -1,17 +1,16 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { findCodeFile } from '../common/language.js';
 import { isExported } from '../../workspace/entry.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { hasFlatScope } from '../legacy/flat-features.js';
 
 /** Whether the service can use `withOutbox`: it has the code, and its table has the column `delivery`. */
 export function hasScope(
   workspace: Pick<Workspace, 'read'>,
   service: Pick<ServiceConfig, 'outbox' | 'runtime'>,
 ): boolean {
-  if (service.runtime !== undefined) return isExported(workspace, service, 'withOutbox');
-  // A service with an older outbox, or with none, also gets `scope` for `withInbox`.
-  return ['scope', 'delivery-column'].every((name) => findCodeFile(workspace, service, name) !== null);
+  return layoutOf(service).hasEntry ? isExported(workspace, service, 'withOutbox') : hasFlatScope(workspace, service);
 }
 
 /** Returns the command that gives an older outbox the column `delivery` and the code of `withOutbox`. */

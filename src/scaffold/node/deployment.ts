@@ -11,6 +11,9 @@ import { outboxLanguage } from '../common/language.js';
 import { relayCommand } from './relay-command.js';
 import { packageOf } from './relay-entry.js';
 import { isPackageSource } from '../../workspace/runtime-package.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { renderFlatReadme } from '../legacy/flat-code.js';
+import { pathInLayout } from '../../workspace/layout.js';
 
 const units = [
   'outbox-relay.service',
@@ -38,18 +41,15 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
     ...renderPurgeUnits(service, purgeScript(workspace, service, words), packageOf(workspace, service)),
-    service.runtime === undefined
-      ? { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('legacy/README.md')) }
-      : {
-          file: joinPath(service.runtime, 'relay/README.md'),
-          content: withFileNames(readTemplate('outbox/relay/README.md'), { language }),
-        },
+    renderFlatReadme(service, fill) ?? {
+      file: pathInLayout(service, 'relay/README.md'),
+      content: withFileNames(readTemplate('outbox/relay/README.md'), { language }),
+    },
   ].filter(({ file }) => !isPackageSource(file));
 }
 
-/** The relay's entry in the flat layout cannot purge, so that script calls outboxify. */
 function purgeScript(workspace: Workspace, service: ServiceConfig, relay: readonly string[]): string {
-  const template = readTemplate(`${service.runtime === undefined ? 'legacy' : 'deploy'}/outbox-purge.sh`);
+  const template = readTemplate(layoutOf(service).purgeTemplate);
   return withDatabaseVariable(template, service)
     .replace('example-home', path.posix.relative(joinPath(service.root, 'deploy'), packageOf(workspace, service)))
     .replaceAll('example-relay', () => relay.map(shellWord).join(' '))

@@ -9,6 +9,7 @@ import { codeStyleOf } from './code-style.js';
 import { extensionOf, outboxLanguage } from '../common/language.js';
 import { importSettings, specifierInLayout, withoutExtension } from './layout.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
+import { layoutOf } from '../legacy/layouts.js';
 
 /** Names that the entry is to export, and their file in the flat layout, without its extension. */
 export interface Exported {
@@ -33,7 +34,7 @@ export function entryFile(workspace: Workspace, service: ServiceConfig): string 
 
 /** Returns the change, if one is needed, after which the entry exports these names. */
 export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: readonly Exported[]): Change[] {
-  if (service.runtime === undefined || wanted.length === 0) return [];
+  if (!layoutOf(service).hasEntry || wanted.length === 0) return [];
   const file = entryFile(workspace, service);
   const before = workspace.read(file);
   const style = codeStyleOf(workspace, service);

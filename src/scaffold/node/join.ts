@@ -10,6 +10,8 @@ import { hasScopeFor } from './variants.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { inLayout, withoutExtension } from './layout.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { shellWord, invocation } from '../../core/invocation.js';
 
 /** Whether `joinPool` is written for a service's stack. MikroORM 7 no longer runs on Knex. */
 export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
@@ -29,7 +31,7 @@ export function renderJoinFiles(
   const style = codeStyleOf(workspace, service);
   const files = placeWithImports({ service, tables, style }, [
     'join.ts',
-    ...(service.runtime === undefined ? ['enlist.ts'] : []),
+    ...(layoutOf(service).choosesParts ? [] : ['enlist.ts']),
     ...(pool === null ? [] : ['join-shared.ts']),
   ]);
   return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style), style);
@@ -45,4 +47,8 @@ export function joinExports(code: readonly NewFile[]): readonly Exported[] {
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {
   return files.map(({ file, content }) => ({ file, content: content.replace('example-pool', () => pool) }));
+}
+
+export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
+  return `${invocation} update --join --service ${shellWord(name)} --write`;
 }

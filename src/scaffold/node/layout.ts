@@ -13,12 +13,13 @@ import {
   readPackageSource,
   usesPackage,
 } from '../../workspace/runtime-package.js';
+import { layoutOf } from '../legacy/layouts.js';
 
 type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 
 /** Parts the team's files from the run time, and corrects the imports between the two. */
 export function inLayout(service: Placed, files: readonly NewFile[], style: CodeStyle): NewFile[] {
-  if (service.runtime === undefined) return [...files];
+  if (!layoutOf(service).separatesRuntime) return [...files];
   const rendered = new Set(files.map(({ file }) => withoutExtension(file)));
   const placeOf = (file: string): string => {
     if (!isInFolder(file, service.outbox) || isRuntimeFile(service, file)) return file;

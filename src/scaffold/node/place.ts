@@ -17,7 +17,8 @@ import { forMongoose5 } from './mongoose-5.js';
 import { forOldTypeorm } from './old-typeorm.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
 import { renderSettings, settingsLink } from './settings.js';
-import { flatFiles, flatRoutes, toFlat } from '../legacy/flat-code.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { renderFlatRoutes } from '../legacy/flat-code.js';
 
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
 export interface TemplateFile {
@@ -42,10 +43,10 @@ export function renderOutboxFiles(
   style: CodeStyle,
   wishes: TableWishes = {},
 ): NewFile[] {
-  const names =
-    service.runtime === undefined
-      ? [...flatFiles.outbox, ...(wishes.hasDelivery !== false && hasScopeFor(service) ? flatFiles.scope : [])]
-      : ['routes.ts', ...tableExports(service, 'outbox', wishes).map(({ stem }) => `${stem}.ts`)];
+  const names = layoutOf(service).tableFiles('outbox', wishes.hasDelivery !== false && hasScopeFor(service)) ?? [
+    'routes.ts',
+    ...tableExports(service, 'outbox', wishes).map(({ stem }) => `${stem}.ts`),
+  ];
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 
@@ -84,11 +85,9 @@ export function importsOf(target: string, content: string): readonly string[] {
 
 /** Returns `routes.ts` without routes. In the flat layout it also declares the types for these transports. */
 export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, transports: readonly string[]): NewFile[] {
-  if (service.runtime !== undefined) return renderWithImports({ service, tables: defaultTables, style }, ['routes.ts']);
-  return inLanguage(
-    [{ file: path.posix.join(service.outbox, 'routes.ts'), content: adapt(flatRoutes(transports), style) }],
-    style,
-  );
+  const flat = renderFlatRoutes(service, transports);
+  if (flat === null) return renderWithImports({ service, tables: defaultTables, style }, ['routes.ts']);
+  return inLanguage([{ ...flat, content: adapt(flat.content, style) }], style);
 }
 
 /** The code of the subscribing side: the inbox guard. */
@@ -99,9 +98,8 @@ export function renderInboxFiles(
   wishes: TableWishes = {},
 ): NewFile[] {
   const names =
-    service.runtime === undefined
-      ? flatFiles.inbox
-      : tableExports(service, 'inbox', wishes).map(({ stem }) => `${stem}.ts`);
+    layoutOf(service).tableFiles('inbox', false) ??
+    tableExports(service, 'inbox', wishes).map(({ stem }) => `${stem}.ts`);
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 
@@ -126,7 +124,7 @@ function readSource({ service, tables, style }: Surroundings, template: string):
   if (name === 'current-settings.ts') return settingsLink;
   const isUntraced = name === 'trace-context.ts' && tables.traceparent !== true;
   const text = readTemplate(isUntraced ? template : forLibraries(template, style));
-  return service.runtime === undefined ? toFlat(name, text) : text;
+  return layoutOf(service).adaptFile(name, text);
 }
 
 /** Sets the extension of relative imports. TypeORM 0.2 and Mongoose before 7 also get their own names for what is imported. */

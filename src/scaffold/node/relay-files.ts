@@ -16,6 +16,7 @@ import { relayDriver, variantOf } from './variants.js';
 import { adapt, importsOf, placeTemplate, placeWithImports } from './place.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 import { unitName } from '../common/units.js';
+import { layoutOf } from '../legacy/layouts.js';
 
 /** The application's files, the routes, and what every outbox has from its set-up. */
 const SET_UP_FILES = /^(?:\.\.|routes|check|database|rows|types)[./]/;
@@ -53,14 +54,14 @@ export function relayFrame(service: Pick<ServiceConfig, 'orm' | 'database'>, app
 /** Returns the relay's entry and all of the relay that it imports. */
 export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, plan: RelayPlan): NewFile[] {
   const { style, appModule, parts = [] } = plan;
-  const hasModule =
-    relayFrame(service, appModule) === 'nest' && (service.runtime === undefined || parts.includes('module'));
+  const { choosesParts } = layoutOf(service);
+  const hasModule = relayFrame(service, appModule) === 'nest' && (!choosesParts || parts.includes('module'));
   const files: NewFile[] = [];
   // What the relay imports from the folder above, where an outbox may not have it yet.
   const outer = new Set<string>();
   const targets = new Set(['relay/main.ts', ...(hasModule ? ['relay/relay.module.ts'] : [])]);
   // The team's own lines in publishers.ts may read a setting.
-  if (service.runtime !== undefined) targets.add('relay/setting.ts');
+  if (choosesParts) targets.add('relay/setting.ts');
   if (plan.hasCheck === true) targets.add('relay/check.ts');
   // The loop also visits the names that it adds.
   for (const target of targets) {
@@ -114,8 +115,7 @@ function templateOf(service: ServiceConfig, frame: Frame, target: string): strin
   });
   if (target === 'relay/database.ts') return `outbox/${name}`;
   if (target !== 'relay/main.ts') return `outbox/relay/${name}`;
-  if (service.runtime !== undefined) return `outbox/relay/entry.${frame}.ts`;
-  return frame === 'nest' ? 'outbox/relay/main.ts' : `outbox/relay/main.${frame}.ts`;
+  return layoutOf(service).relayTemplate(frame);
 }
 
 /** The file, for a relay that has a `database.ts` beside it, and not that of store and inbox. */

@@ -7,6 +7,8 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { entryFile, type Exported } from './entry.js';
 import { codeFile, findCodeFile } from '../common/language.js';
 import { hasScopeFor } from './variants.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { mainFile } from '../legacy/flat-features.js';
 
 export interface TableWishes {
   /** Whether the outbox has the column `delivery`, which `withOutbox` needs. Missing: it has. */
@@ -32,7 +34,6 @@ export const explicitExports: Readonly<Record<TableRole, readonly Exported[]>> =
   inbox: [{ stem: 'inbox', names: ['isFirstDelivery'] }],
 };
 
-const flatFiles = { outbox: 'store', inbox: 'inbox' } as const;
 const mainFunctions = { outbox: ['withOutbox', 'store'], inbox: ['withInbox', 'isFirstDelivery'] } as const;
 
 /** Returns what the set-up of a table adds to the entry. */
@@ -54,19 +55,19 @@ export function tableExports(
 
 /** Whether `migration` has written the code of a table. */
 export function hasTableCode(workspace: Pick<Workspace, 'read'>, service: Layout, role: TableRole): boolean {
-  return service.runtime === undefined
-    ? findCodeFile(workspace, service, flatFiles[role]) !== null
-    : mainFunctions[role].some((name) => isExported(workspace, service, name));
+  return layoutOf(service).hasEntry
+    ? mainFunctions[role].some((name) => isExported(workspace, service, name))
+    : findCodeFile(workspace, service, mainFile[role]) !== null;
 }
 
 /** Returns the file from which the application imports what a generated file exports. */
 export function importedFile(workspace: Workspace, service: ServiceConfig, stem: string): string {
-  return service.runtime === undefined ? codeFile(workspace, service, stem) : entryFile(workspace, service);
+  return layoutOf(service).hasEntry ? entryFile(workspace, service) : codeFile(workspace, service, stem);
 }
 
 /** Says, without a full stop, that a service lacks the code of a table. */
 export function missingTableCode({ outbox, runtime }: Layout, role: TableRole, extension = '.ts'): string {
-  return runtime === undefined
-    ? `'${outbox}/${flatFiles[role]}${extension}' is missing`
-    : `'${outbox}' has no ${role} code yet`;
+  return layoutOf({ runtime }).hasEntry
+    ? `'${outbox}' has no ${role} code yet`
+    : `'${outbox}/${mainFile[role]}${extension}' is missing`;
 }

@@ -1,7 +1,8 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { supports } from '../api-level.js';
+import { layoutOf } from '../legacy/layouts.js';
+import { hasFlatInterface } from '../legacy/flat-features.js';
 
 /** Returns the generated ones among the configuration files that the kernels load. */
 export function findWiringFiles(workspace: Workspace, loaded: readonly string[]): readonly string[] {
@@ -15,12 +16,7 @@ export function providesInterface(
   name: 'Outbox' | 'Inbox',
   configuration: readonly string[],
 ): boolean {
-  if (service.runtime !== undefined) return true;
-  return (
-    supports(workspace, service, 'phpInterfaces') &&
-    [`${name}Interface.php`, `Testing/InMemory${name}.php`].every(
-      (file) => workspace.read(joinPath(service.outbox, file)) !== null,
-    ) &&
-    findWiringFiles(workspace, configuration).every((file) => workspace.read(file)?.includes('/Testing/'))
-  );
+  if (layoutOf(service).separatesRuntime) return true;
+  const wiring = findWiringFiles(workspace, configuration);
+  return supports(workspace, service, 'phpInterfaces') && hasFlatInterface(workspace, service, name, wiring);
 }

@@ -1,9 +1,9 @@
 import path from 'node:path';
 import type { TableRole } from '../../sql/tables.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { ALWAYS_IN_FLAT } from '../legacy/flat-php.js';
 import { placedName, readClass } from '../common/php-layout.js';
 import type { SymfonyTarget } from '../common/php-target.js';
+import { isAlwaysInFlat } from '../legacy/flat-php.js';
 
 /** The parts of the relay, by their names in `relay --with`. The first class shows that a project has the part. */
 export const symfonyRelayParts = {
@@ -77,8 +77,7 @@ function findCalledClasses(target: SymfonyTarget, role: TableRole): readonly str
 
 /** Whether an optional class belongs to the service's code. A deleted file of the run time still does. */
 export function hasClass({ workspace, service, recorded }: SymfonyTarget, name: string): boolean {
-  const isExpected =
-    service.runtime === undefined ? ALWAYS_IN_FLAT.test(name) : recorded?.has(placedName(service, name));
+  const isExpected = isAlwaysInFlat(service, name) ?? recorded?.has(placedName(service, name));
   return isExpected === true || readClass(workspace, service, name) !== null;
 }
 

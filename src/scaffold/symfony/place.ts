@@ -1,6 +1,6 @@
 import type { NewFile } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
-import { keepRowName, NEVER_IN_FLAT, renderFlatClass } from '../legacy/flat-php.js';
+import { renderFlatClasses, keepRowName } from '../legacy/flat-php.js';
 import { withChosenUnits, type UnitWishes } from '../common/relay-units.js';
 import { outboxNamespace } from '../common/php-application.js';
 import { hasClass, optionalClasses, optionalRelayClasses, testClasses } from './optional-parts.js';
@@ -11,6 +11,7 @@ import { fillSettings } from '../common/php-settings.js';
 import { mustReplace, readSource } from '../common/php-sources.js';
 import { sortImports } from './import-order.js';
 import type { SymfonyTarget } from '../common/php-target.js';
+import { layoutOf } from '../legacy/layouts.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
@@ -174,23 +175,19 @@ export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
 export function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
   const { workspace, service } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
-  const isFlat = service.runtime === undefined;
   const has = (name: string): boolean => names.includes(name) || hasClass(target, name);
   const render = (name: string): string => {
-    if (isFlat) return renderFlatClass(target, name);
     const text = readSource(name);
     if (name === 'OutboxInterface.php' && has('ClientCall.php'))
       return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
     return /^(?:Outbox|Storage)Settings\./.test(name) ? fillSettings(target, text) : text;
   };
-  return [...new Set(names)]
-    .filter((name) => !(isFlat && NEVER_IN_FLAT.test(name)))
-    .map((name) => {
-      // A flat project merges its edits, so its imports keep the order that they have in `App\Outbox`.
-      const text = sortImports(keepRowName(render(name), has)).replace(
-        /(?<=^(?:namespace|use) )App\\Outbox\b/gm,
-        namespace,
-      );
-      return { file: classFile(service, keepRowName(name, has)), content: isFlat ? text : sortImports(text) };
-    });
+  const wanted = [...new Set(names)];
+  const sources = renderFlatClasses(target, wanted) ?? wanted.map((name) => [name, render(name)] as const);
+  return sources.map(([name, source]) => {
+    const text = sortImports(keepRowName(source, has)).replace(/(?<=^(?:namespace|use) )App\\Outbox\b/gm, namespace);
+    // Edited files are merged, so their imports keep the order that they have in `App\Outbox`.
+    const content = layoutOf(service).separatesRuntime ? sortImports(text) : text;
+    return { file: classFile(service, keepRowName(name, has)), content };
+  });
 }

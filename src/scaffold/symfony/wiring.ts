@@ -5,9 +5,9 @@ import { joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { readTemplate } from '../common/files.js';
 import { outboxNamespace } from '../common/php-application.js';
-import { flattenNames } from '../legacy/flat-php.js';
 import { mustReplace } from '../common/php-sources.js';
 import type { WiringFile } from '../common/php-target.js';
+import { layoutOf } from '../legacy/layouts.js';
 
 /** A configuration file that registers the generated services. */
 /** Returns config/packages/outbox.yaml, or outbox.php for a project without YAML, which may lack the Yaml component. */
@@ -29,7 +29,7 @@ export function renderWiring(
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
   const isPhp = file.endsWith('.php');
   let text = readTemplate(isPhp ? 'symfony/outbox.config.php' : 'symfony/outbox.yaml');
-  if (service.runtime === undefined) text = flattenNames(text);
+  text = layoutOf(service).adaptPhpNames(text);
   text = mustReplace(text, 'App\\Outbox', namespace);
   text = mustReplace(text, '../../src/Outbox/', resource.replaceAll("'", isPhp ? "\\'" : "''"));
   if (isPhp) text = mustReplace(text, 'App\\\\Outbox', namespace.replaceAll('\\', '\\\\'));

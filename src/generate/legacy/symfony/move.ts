@@ -8,10 +8,10 @@ import { classFile, isRuntimeClass, placedName, readClass } from '../../../scaff
 import { testClasses } from '../../../scaffold/symfony/optional-parts.js';
 import { checksumOf } from '../../../workspace/checksum.js';
 import type { GeneratedCode } from '../../../workspace/generated.js';
-import { joinPath } from '../../../workspace/paths.js';
 import type { Change } from '../../../workspace/sink.js';
 import { filesIn, overlay, type Workspace } from '../../../workspace/workspace.js';
 import { renameInProject, type Planned, type Project } from './renames.js';
+import { joinPath } from '../../../workspace/paths.js';
 
 type UpdatePlan = Planned & { readonly generated: GeneratedCode };
 
@@ -127,4 +127,9 @@ function findFilesInTheWay(
       code: 'not-movable',
       message: `'${file}' exists, and outboxify did not write it. Move it away.`,
     }));
+}
+
+/** Returns the service with its run time in `Runtime/`; null if it is there. */
+export function findSymfonyMove(service: ServiceConfig): ServiceConfig | null {
+  return service.runtime === undefined ? { ...service, runtime: joinPath(service.outbox, 'Runtime') } : null;
 }

@@ -69,6 +69,15 @@ export function renderTests(
   return inLanguage(files, isImported ? { ...style, language: 'esm' } : style);
 }
 
+/** Returns the tests that the set-up of a flat folder writes; null for any other layout. */
+export function renderFlatTests(
+  workspace: Workspace,
+  service: ServiceConfig,
+  wanted: Wanted,
+): readonly NewFile[] | null {
+  return service.runtime === undefined ? renderTests(workspace, service, wanted) : null;
+}
+
 /** The tests open the database as a standalone relay does. */
 function forTests(text: string): string {
   return text

@@ -31,13 +31,14 @@ function renderPresentInboxScope(workspace: Workspace, service: ServiceConfig, t
   return names.includes('with-inbox.ts') ? renderWithImports({ service, tables, style }, names) : [];
 }
 
-/** Returns the run time of a flat folder, without the relay. `has` is true for the name of a recorded file, without its extension. */
+/** Returns the run time of a flat folder, without the relay; null for any other layout. `has` is true for the name of a recorded file, without its extension. */
 export function renderFlatRuntime(
   workspace: Workspace,
   service: ServiceConfig,
   tables: TablesConfig,
   { has, hasDelivery }: { readonly has: (stem: string) => boolean; readonly hasDelivery: boolean },
-): NewFile[] {
+): NewFile[] | null {
+  if (service.runtime !== undefined) return null;
   const style = codeStyleOf(workspace, service);
   return [
     ...renderPresentBuses(workspace, service, tables),

@@ -15,6 +15,7 @@ import { requiredCount, setterName } from '../source/members.js';
 import { ancestorsOf, describe, findAll, nameOf, parametersOf, type Located } from '../source/nodes.js';
 import { listOf, targetOf, type Construction } from './constructions.js';
 import { testsQuestion } from '../../engine/questions/calls.js';
+import { layoutOf } from '../../../scaffold/legacy/layouts.js';
 
 /** What a class gets, and how. */
 export interface Injection {
@@ -69,7 +70,7 @@ export function doubleOf(type: string): string {
  */
 export function renderDoubles({ context }: Plan['code'], edits: readonly Edit[]): readonly NewFile[] {
   const { workspace, service } = context;
-  if (service.runtime === undefined || !edits.some(({ text }) => /\bInMemory(?:Out|In)box\(/.test(text))) return [];
+  if (!layoutOf(service).choosesParts || !edits.some(({ text }) => /\bInMemory(?:Out|In)box\(/.test(text))) return [];
   const has = (name: string): boolean => readClass(workspace, service, `${name}.php`) !== null;
   const missing = ['Outbox', 'Inbox']
     .filter(has)

@@ -12,13 +12,14 @@ import { covers, type StatementSpan } from '../trace/span.js';
 import { fileOf, rangeOf } from '../trace/trace.js';
 import { findTrailingReturn } from './trailing-return.js';
 import { hasHarmlessMetadata } from './type-metadata.js';
+import { layoutOf } from '../../../scaffold/legacy/layouts.js';
 
 /** Whether `@WithOutbox` on the span's function is certain to do what `withOutbox` around the span does. */
 export function canDecorate(code: Code, span: StatementSpan): boolean {
   const { workspace, service } = code.context;
   const { fn } = span;
   return (
-    service.runtime !== undefined &&
+    layoutOf(service).hasEntry &&
     ts.isMethodDeclaration(fn) &&
     isWholeBody(span) &&
     isNestMethod(code, fn) &&

@@ -32,6 +32,7 @@ import { isExported } from '../../../workspace/entry.js';
 import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
 import { findFilesBelow } from '../../../scaffold/legacy/api-level.js';
 import { supports, type Feature } from '../../../scaffold/api-level.js';
+import { layoutOf } from '../../../scaffold/legacy/layouts.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
@@ -255,7 +256,7 @@ export class ScopeEdits implements SpanEdits {
         'no-outbox',
         `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
       );
-    if (owner.runtime === undefined) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+    if (!layoutOf(owner).hasEntry) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
     if (
       from !== null &&
       (present?.exported ?? name) === name &&
@@ -344,7 +345,7 @@ export class ScopeEdits implements SpanEdits {
   load(at: ts.Node, stem: string): void {
     const { service } = this.code.context;
     // The file has a scope, so it imports the entry, and that loads all that it exports.
-    if (service.runtime !== undefined) {
+    if (layoutOf(service).hasEntry) {
       if (stem === 'join-shared') return;
       getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
       this.exported.push({ stem, names: [stem] });

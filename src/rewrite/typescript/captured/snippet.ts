@@ -2,6 +2,7 @@ import { findEventName } from '../../../core/finding.js';
 import { shellWord } from '../../../core/invocation.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { isExported } from '../../../workspace/entry.js';
+import { layoutOf } from '../../../scaffold/legacy/layouts.js';
 
 /** Returns the code to write by hand for a handler that cannot be rewritten. */
 export function renderSnippet(
@@ -13,7 +14,7 @@ export function renderSnippet(
   const aggregate = (writes[0]?.target ?? 'Aggregate').replace(/\W/g, '');
   return [
     `// In ${handler.name}. inTransaction, integrationEvent, store and noteSend are in ${service.outbox}/.`,
-    ...(service.runtime === undefined || isExported(workspace, service, 'inTransaction')
+    ...(layoutOf(service).hasExplicitCode || isExported(workspace, service, 'inTransaction')
       ? []
       : [
           `// To add them there, run: outboxify migration outbox --service ${shellWord(service.name)} --manual --write`,

@@ -11,6 +11,7 @@ import { renderSupportFiles } from '../../../scaffold/node/support-files.js';
 import { explicitExports } from '../../../scaffold/node/table-code.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
+import { layoutOf } from '../../../scaffold/legacy/layouts.js';
 
 /** Returns the import specifier of a generated file. Drops `/index`, unless a file named like the folder would shadow it. */
 export function generatedSpecifier(project: Project, source: ts.SourceFile, from: string, target: string): string {
@@ -34,7 +35,7 @@ export function withExplicitCode(
   { workspace, service, tables }: CodemodContext,
   role: TableRole,
 ): CodemodResult {
-  if (result.kind !== 'edits' || service.runtime === undefined) return result;
+  if (result.kind !== 'edits' || layoutOf(service).hasExplicitCode) return result;
   const wanted = explicitExports[role];
   const files = renderSupportFiles(workspace, service, tables, ...wanted.map(({ stem }) => `${stem}.ts`));
   return {

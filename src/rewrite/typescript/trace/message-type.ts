@@ -2,15 +2,19 @@ import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn, type FunctionNode } from '../../../editing/ast.js';
-import { projectOf } from '../../../editing/project.js';
-import { findDeclaration, propertyNameOf } from '../../../editing/reachable.js';
+import { propertyNameOf } from '../../../editing/reachable.js';
+import { takesMessageType } from '../../../scaffold/legacy/flat-features.js';
 
 /**
  * Returns the type of the messages that a subscriber gets: its one event pattern or routing key. Returns null for a queue,
  * a wildcard or a list, which stand for several types, and if the service's inbox is too old to take a type.
  */
-export function findMessageType({ destination }: Subscriber, fn: FunctionNode, context: CodemodContext): string | null {
-  if (destination === null || !/^[\w.:/-]+$/.test(destination) || !takesMessageType(context)) return null;
+export function findMessageType(
+  { destination }: Subscriber,
+  fn: FunctionNode,
+  { workspace, service }: CodemodContext,
+): string | null {
+  if (destination === null || !/^[\w.:/-]+$/.test(destination) || !takesMessageType(workspace, service)) return null;
   const decorators = ts.canHaveDecorators(fn) ? (ts.getDecorators(fn) ?? []) : [];
   const [pattern, second] = decorators.flatMap(({ expression }) => patternOf(expression) ?? []);
   return pattern === undefined || second !== undefined || ts.isArrayLiteralExpression(pattern) ? null : destination;
@@ -23,12 +27,4 @@ function patternOf(decorator: ts.Expression): ts.Node | undefined {
   const key =
     name === 'RabbitSubscribe' ? findIn(decorator, (node) => propertyNameOf(node) === 'routingKey') : undefined;
   return key !== undefined && ts.isPropertyAssignment(key) ? key.initializer : key;
-}
-
-function takesMessageType({ workspace, service }: CodemodContext): boolean {
-  if (service.runtime !== undefined) return true;
-  const guard = findDeclaration(projectOf(workspace), `${service.outbox}/inbox.ts`, 'isFirstDelivery')?.node;
-  return (
-    guard !== undefined && ts.isFunctionDeclaration(guard) && guard.parameters[3]?.name.getText() === 'messageType'
-  );
 }

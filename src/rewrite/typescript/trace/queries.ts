@@ -3,7 +3,6 @@ import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
-import { findCodeFile } from '../../../scaffold/common/language.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { oncePerView, type Code } from './code.js';
@@ -14,6 +13,7 @@ import { describe, type Frame, type QueryStep } from './trace.js';
 import { hasTransactionOptions } from './transaction-options.js';
 import { isContinuation, useOf } from './uses.js';
 import type { Verdict } from '../../engine/verdict.js';
+import { supports } from '../../../scaffold/api-level.js';
 
 type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
 
@@ -238,8 +238,7 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
 
 /** True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose connections. */
 function followsSessions({ isJoined, context: { workspace, service } }: Code): boolean {
-  const has = (name: string): boolean => findCodeFile(workspace, service, name) !== null;
-  return isJoined && service.orm !== 'prisma' && (has('pool/session') || !has('pool/lease'));
+  return isJoined && service.orm !== 'prisma' && supports(workspace, service, 'sessionSettings');
 }
 
 /** True for `LOCK TABLE` or a materialized view's refresh on PostgreSQL, which locks until the commit. MySQL would commit first. */

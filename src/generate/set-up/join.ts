@@ -1,15 +1,14 @@
-import { joinCommand } from '../../plan/join-problems.js';
-import { canJoin } from '../../scaffold/node/join.js';
+import { joinCommand, canJoin } from '../../scaffold/node/join.js';
 import { findCodeFile } from '../../scaffold/common/language.js';
-import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { prepareJoin } from '../join.js';
-import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
+import { prepareJoin } from '../join/prepare-join.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
+import type { Analyser } from '../project.js';
 
 /** The first set-up of a service joins its pool, unless the service is to use the explicit form. */
 export async function withJoin(
-  { out }: Pick<CommandContext, 'out'>,
+  analyser: Analyser,
   { workspace, config, service: given, role, isManual }: MigrationRequest,
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
@@ -20,8 +19,14 @@ export async function withJoin(
   if (!isWanted || plan.refusals.length > 0 || !canJoin(workspace, service)) return plan;
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));
-  const context = { workspace: withChanges(workspace, edited), config, out };
-  const { changes, code, obstacle, notes = [], isUnsupported } = await prepareJoin(context, service, config.tables);
+  const context = { workspace: withChanges(workspace, edited), config };
+  const {
+    changes,
+    code,
+    obstacle,
+    notes = [],
+    isUnsupported,
+  } = await prepareJoin(analyser, context, service, config.tables);
   if (isUnsupported === true)
     return isManual === true
       ? plan

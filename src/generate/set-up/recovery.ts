@@ -2,8 +2,9 @@ import { supports } from '../../scaffold/api-level.js';
 import { joinExports } from '../../scaffold/node/join.js';
 import { renderRecoveryFiles } from '../../scaffold/node/recovery.js';
 import { hasTableCode } from '../../scaffold/node/table-code.js';
-import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
+import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
@@ -20,7 +21,7 @@ export function withRecovery(
   const isJoined = joinExports(plan.code).length > 0 || isExported(workspace, service, 'joinPool');
   const isWanted =
     role === 'outbox' &&
-    service.runtime !== undefined &&
+    layoutOf(service).allowsRecovery &&
     service.form !== 'explicit' &&
     plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file)) &&
     !hasTableCode(workspace, service, role);

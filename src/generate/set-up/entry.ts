@@ -1,17 +1,15 @@
-import { findEventName, isForOutbox } from '../../core/finding.js';
+import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
 import { planEntry, withRouteSection } from '../../scaffold/node/entry.js';
 import { joinExports } from '../../scaffold/node/join.js';
 import { recoveryExports } from '../../scaffold/node/recovery.js';
 import { routeStem } from '../../scaffold/node/route-file.js';
 import { hasTableCode, tableExports } from '../../scaffold/node/table-code.js';
-import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import type { MigrationPlan, MigrationRequest } from '../../generate/set-up/plan.js';
-import { findingsOfService } from './route-slots.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
 
 /** Adds the exports of the planned code to the module that handlers import. */
 export async function withEntry(
-  context: CommandContext,
+  findings: () => Promise<readonly Finding[]>,
   { workspace, service, role, isManual = false }: MigrationRequest,
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
@@ -23,7 +21,7 @@ export async function withEntry(
   if (change?.after == null) return plan;
   if (role === 'inbox' || hasTableCode(workspace, service, role))
     return { ...plan, changes: chain(plan.changes, [change]) };
-  const events = (await findingsOfService(context, service))
+  const events = (await findings())
     .filter(isForOutbox)
     .map(({ publish, handler }) => findEventName(publish) ?? handler.name);
   const after = withRouteSection(change.after, events.map(routeStem));

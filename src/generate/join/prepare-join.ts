@@ -1,22 +1,19 @@
-import type { ServiceConfig, TablesConfig } from '../core/config.js';
-import type { NewFile, Reason } from '../core/outcome.js';
-import { formatChanges, formatNewChanges } from '../editing/format.js';
-import { projectOf } from '../editing/project.js';
-import { findUnsupported, planJoin } from '../generate/join/plan-join.js';
-import { removeEnlist } from '../generate/join/remove-enlist.js';
-import { renderJoinFiles } from '../scaffold/node/join.js';
-import { isJoined } from '../workspace/joins.js';
-import { isInFolder } from '../workspace/paths.js';
-import { resolveServices, serviceOf } from '../workspace/services.js';
-import type { Change } from '../workspace/sink.js';
-import { overlay } from '../workspace/workspace.js';
-import { analyseProject } from './analyse.js';
-import type { CommandContext } from './context.js';
-import { recordLibraries } from '../generate/update/libraries.js';
-import { editUndoRecords } from '../generate/update/undo-records.js';
-import { findEntry } from '../workspace/entry.js';
-
-type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { NewFile, Reason } from '../../core/outcome.js';
+import { formatChanges, formatNewChanges } from '../../editing/format.js';
+import { projectOf } from '../../editing/project.js';
+import { findUnsupported, planJoin } from './plan-join.js';
+import { removeEnlist } from './remove-enlist.js';
+import { renderJoinFiles } from '../../scaffold/node/join.js';
+import { isJoined } from '../../workspace/joins.js';
+import { isInFolder } from '../../workspace/paths.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
+import type { Change } from '../../workspace/sink.js';
+import { overlay } from '../../workspace/workspace.js';
+import { recordLibraries } from '../update/libraries.js';
+import { editUndoRecords } from '../update/undo-records.js';
+import { findEntry } from '../../workspace/entry.js';
+import type { Analyser, Project } from '../project.js';
 
 /** What joining the pool of a service adds. */
 export interface Join {
@@ -31,16 +28,21 @@ export interface Join {
   readonly notes?: readonly Reason[];
 }
 
-export async function prepareJoin(context: Context, service: ServiceConfig, tables: TablesConfig): Promise<Join> {
+export async function prepareJoin(
+  analyser: Analyser,
+  context: Project,
+  service: ServiceConfig,
+  tables: TablesConfig,
+): Promise<Join> {
   const { workspace } = context;
   const code = renderJoinFiles(workspace, service, tables);
   // The call may have been written before its file.
   if (isJoined(overlay(workspace, new Map(code.map(({ file, content }) => [file, content]))), service))
     return { changes: [], code, obstacle: null };
-  const analysis = await analyseProject(context);
-  context.out.progress('Looking for the connection pool…');
+  const analysis = await analyser.analyse(context);
+  analyser.progress('Looking for the connection pool…');
   const planned = planJoin({ ...context, analysis }, service);
-  context.out.progress(null);
+  analyser.progress(null);
   const unsupported = findUnsupported({ ...context, analysis }, service);
   if (unsupported !== null) return { changes: [], code, obstacle: unsupported, isUnsupported: true };
   if (typeof planned === 'string') return { changes: [], code, obstacle: planned };
@@ -58,7 +60,7 @@ export async function prepareJoin(context: Context, service: ServiceConfig, tabl
 
 /** Takes `enlist` out of a service's own code. A shared library keeps it for its other services. */
 export async function removeEnlistCalls(
-  { workspace, config }: Omit<Context, 'out'>,
+  { workspace, config }: Project,
   service: ServiceConfig,
 ): Promise<readonly Change[]> {
   const services = resolveServices(workspace, config);

@@ -1,0 +1,229 @@
+// Plans all that `migration` changes: the migration itself, the code, the join, the compiler's settings and the configuration.
+import path from 'node:path';
+import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
+import { isAsRecorded } from '../../editing/same-code.js';
+import { checkNewFiles } from '../../editing/types-check.js';
+import { renderCheck } from '../../scaffold/node/checks.js';
+import { codeStyleOf } from '../../scaffold/node/code-style.js';
+import { findOldDriver } from '../../scaffold/node/compiler-settings.js';
+import { planCompiler } from '../../scaffold/node/raise-target.js';
+import { readGenerated, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import { isInFolder } from '../../workspace/paths.js';
+import { serviceOf, resolveServices } from '../../workspace/services.js';
+import type { Change } from '../../workspace/sink.js';
+import { withChanges } from '../../workspace/changes.js';
+import { recordFiles } from '../update/record.js';
+import { withEntry } from './entry.js';
+import { withExistingCode } from './existing-code.js';
+import { inImportedLayout } from '../update/legacy/flat-imports.js';
+import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
+import { withJoin } from './join.js';
+import { withRecovery } from './recovery.js';
+import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
+import { checkSymfonyCode } from './symfony.js';
+import { planTenants } from './tenants.js';
+import { withSlots } from './route-slots.js';
+import { findUntriedVersions } from './untried-versions.js';
+import { withOrmDependency } from './orm-dependency.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
+import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
+import { renderSymfonyTest } from '../../scaffold/symfony/place.js';
+import type { Analyser, Project } from '../project.js';
+import { renderFlatTests } from '../update/legacy/flat-tests.js';
+import { keepAnswers, differing } from './answers.js';
+import { ownSchema, wouldRename, wouldMove } from './table-names.js';
+import type { Dialect } from '../../sql/tables.js';
+import type { Finding } from '../../core/finding.js';
+
+export interface SetUpProject extends Project {
+  readonly configFile: string;
+}
+
+/** What the user asks for. */
+export interface SetUpWishes extends Pick<
+  MigrationRequest,
+  'role' | 'name' | 'now' | 'tool' | 'isConcurrent' | 'isUpgrade' | 'isManual'
+> {
+  readonly form: ServiceConfig['form'];
+  readonly database: Dialect | undefined;
+  readonly hasTests: boolean;
+  /** True if the changes will be written. Only then is the code recorded and type-checked. */
+  readonly isWritten: boolean;
+  /** Returns the settings of the service's tables that are to differ from the known ones. */
+  changedTables(service: ServiceConfig, known: TablesConfig): Partial<TablesConfig>;
+  /** Reads the table from the user's database, if one was named. */
+  readLive?: ((tables: TablesConfig) => Promise<{ dialect: Dialect; table: MigrationRequest['live'] }>) | undefined;
+}
+
+export interface SetUp {
+  readonly service: ServiceConfig;
+  readonly isOnlyService: boolean;
+  readonly plan: MigrationPlan;
+  /** If there are any, there are no changes. */
+  readonly refusals: readonly Reason[];
+  readonly changes: readonly Change[];
+  /** Problems with the project's compiler. */
+  readonly compilerNotes: readonly Reason[];
+  /** Notes that may bear on the deployment. */
+  readonly followUps: readonly Reason[];
+  readonly otherNotes: readonly Reason[];
+}
+
+export async function planSetUp(
+  analyser: Analyser,
+  project: SetUpProject,
+  chosen: ServiceConfig,
+  wishes: SetUpWishes,
+): Promise<SetUp> {
+  const { workspace, config } = project;
+  const { form, database, isWritten } = wishes;
+  const written = await withWrittenOrm(analyser, project, chosen);
+  const service = inImportedLayout(workspace, form === undefined ? written : { ...written, form });
+  const known = tablesOf(config, readGenerated(workspace, service));
+  const asked = wishes.changedTables(service, known);
+  const tenants = planTenants(project, { ...service, database: database ?? service.database }, { ...known, ...asked });
+  const flagged = { ...asked, ...tenants.tables };
+  const tables = { ...known, ...flagged };
+  const live = await wishes.readLive?.(tables);
+  const request: MigrationRequest = {
+    ...wishes,
+    workspace,
+    config: { ...config, tables },
+    service,
+    database: live?.dialect ?? database ?? null,
+    live: live?.table ?? null,
+  };
+  const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
+  const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
+  const joined = withRecovery(request, await withJoin(analyser, request, planned));
+  const plan = withOrmDependency(request, await withEntry(findings, request, joined));
+  const symfony = checkSymfonyCode(request, plan);
+  const code = await withExistingCode(
+    request,
+    await formatNewChanges(workspace, plan.changes),
+    await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan),
+  );
+  const writesCode = plan.code.length > 0 && plan.changes.length > 0;
+  const compiler =
+    writesCode && service.orm !== 'doctrine'
+      ? planCompiler(workspace, service)
+      : { changes: [], followUps: [], refusals: [] };
+  const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);
+  const refusals = [
+    ...plan.refusals,
+    ...tenants.refusals,
+    ...compiler.refusals,
+    ...findOldDriver(workspace, service),
+    ...findOtherKind(withChanges(workspace, code.changes), config.services, {
+      ...service,
+      database: plan.database ?? service.database,
+    }),
+    ...code.refusals,
+    ...symfony.refusals,
+    ...wouldRename(project, service, toKeep),
+    ...wouldMove(flagged, (role) => planMigration({ ...request, role, live: null, isUpgrade: false, config }).isThere),
+  ];
+  // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
+  const fields = {
+    ...(written.orm === chosen.orm ? {} : { orm: written.orm }),
+    ...(database === undefined || database === service.database ? {} : { database }),
+    ...(form === undefined || form === chosen.form ? {} : { form }),
+  };
+  const listed = resolveServices(workspace, config);
+  const among = [...new Set([...listed, chosen])];
+  // A scan recognises the generated code only of a service that it knows.
+  const isKnown = listed.includes(chosen) || plan.code.length === 0;
+  const kept = keepAnswers(project, {
+    tables: toKeep,
+    service: isKnown && Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
+  });
+  const result = { service, isOnlyService: among.length === 1, plan, refusals };
+  if (refusals.length > 0) return { ...result, changes: [], compilerNotes: [], followUps: [], otherNotes: [] };
+  const records = isWritten && code.generated !== null ? [writeGenerated(workspace, service, code.generated)] : [];
+  // The compiler reads its options from the disk, where a change of them is not yet.
+  const typeErrors = isWritten && compiler.changes.length === 0 ? findTypeErrors(project, service, code.changes) : [];
+  return {
+    ...result,
+    changes: [
+      ...compiler.changes,
+      ...symfony.changes,
+      ...(await withSlots(findings, request, code.changes)),
+      ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
+    ],
+    compilerNotes: [...typeErrors, ...compiler.followUps],
+    followUps: [...plan.followUps, ...tenants.followUps, ...symfony.followUps],
+    otherNotes: [
+      ...code.reasons,
+      ...ownSchema(asked),
+      ...kept.followUps,
+      ...(writesCode ? findUntriedVersions(workspace, service) : []),
+    ],
+  };
+}
+
+async function withWrittenOrm(analyser: Analyser, project: Project, service: ServiceConfig): Promise<ServiceConfig> {
+  const services = resolveServices(project.workspace, project.config);
+  if (!hasOpenOrm(project.workspace, project.config, service)) return service;
+  const { result } = await analyser.analyse(project);
+  return withWrittenOrms(project, services, result)[services.indexOf(service)] ?? service;
+}
+
+async function findingsOfService(
+  analyser: Analyser,
+  project: Project,
+  service: ServiceConfig,
+): Promise<readonly Finding[]> {
+  const services = resolveServices(project.workspace, project.config);
+  return (await analyser.analyse(project)).result.findings.filter(
+    ({ handler: { file } }) =>
+      isInFolder(file, service.root) && (serviceOf(services, file) ?? service).name === service.name,
+  );
+}
+
+function findTypeErrors({ workspace }: Project, { outbox }: ServiceConfig, changes: readonly Change[]): Reason[] {
+  const [first, ...more] = checkNewFiles(workspace, changes, outbox);
+  if (first === undefined) return [];
+  const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
+  const message = `Your TypeScript rejects the generated code: ${first.replace(/\.$/, '')}${others}. This is a bug of outboxify: report it with your tsconfig.json.`;
+  return [{ code: 'type-errors', message }];
+}
+
+/** With a test of the code, for the user's own database; one that is there stays. */
+function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
+  if (plan.code.length === 0) return plan;
+  const target = {
+    service: { ...service, database: plan.database },
+    tables: config.tables,
+    style: codeStyleOf(workspace, service),
+  };
+  const tests =
+    service.orm === 'doctrine'
+      ? renderSymfonyTest({ ...target, workspace }, role).filter(
+          ({ file }) => !plan.code.some((each) => each.file === file),
+        )
+      : (renderFlatTests(workspace, target.service, { ...target, role }) ?? renderCheck(target, role, plan.code));
+  const added = tests
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(({ file, content }): Change => ({ file, before: null, after: content }));
+  return { ...plan, changes: [...plan.changes, ...added], code: [...plan.code, ...tests] };
+}
+
+/** Later templates are merged with what the service makes of this code. */
+async function recordCode(
+  { workspace, config: { tables }, service }: MigrationRequest,
+  { code, changes, database }: MigrationPlan,
+): Promise<GeneratedCode | null> {
+  if (code.length === 0) return null;
+  // An older run time gets a table's new name in its text. That is not an edit of the team's.
+  const recorded = readGenerated(workspace, service)?.files;
+  const renamed = changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file));
+  const extended = renamed
+    .filter(({ file, before }) =>
+      isAsRecorded(file, recorded?.get(path.posix.relative(service.outbox, file)) ?? '', before ?? ''),
+    )
+    .map(({ file, after }) => ({ file, content: after ?? '' }));
+  const files = await formatNewFiles(workspace, code);
+  return recordFiles(withChanges(workspace, renamed), { ...service, database }, { files, tables, extended });
+}
