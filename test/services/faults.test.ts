@@ -26,6 +26,6 @@ describe.skipIf(!postgres.available || !mariadb.available || !rabbitmq.available
       expect(stdout).toMatch(/recovery: killed after the commit.* [1-9]\d* faults, \d+ events: 0 lost/);
       expect(stdout).toMatch(/recovery: clean restarts.* 3 faults, \d+ events: 0 lost, 0 twice/);
       expect(status).toBe(0);
-    }, 240_000);
+    });
   },
 );
