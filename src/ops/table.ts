@@ -3,7 +3,7 @@ import { ToolError } from '../core/errors.js';
 import type { Binding, DatabaseConnection } from '../check/schema/connection.js';
 import { displayName } from '../sql/identifiers.js';
 import { introspect } from '../check/schema/introspect.js';
-import { isLive, type LiveTable } from '../check/schema/live.js';
+import { isLive, type LiveTable } from '../sql/live.js';
 import { sqlName } from '../check/schema/rule.js';
 import type { TableRole } from '../sql/tables.js';
 import { wordsFor, type Words } from './words.js';

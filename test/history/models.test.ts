@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { modelText } from '../../src/generate/migrations/prisma/model.js';
 import { entityText } from '../../src/generate/migrations/typeorm/entity.js';
-import { modelProblems } from '../../src/check/history/models/check.js';
+import { modelProblems } from '../../src/check/history/models.js';
 import { newTable } from '../../src/sql/create.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
-import { modelProblems } from '../../src/check/history/models/check.js';
+import { modelProblems } from '../../src/check/history/models.js';
 import { defaultTables, tableSpecs, type TableRole } from '../../src/sql/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { historyRules } from '../../src/check/history/check.js';
 import { follow } from '../../src/check/history/follow.js';
-import { readSql } from '../../src/check/history/sql/read.js';
+import { readSql } from '../../src/tables/sql/read.js';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js';
 

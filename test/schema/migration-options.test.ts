@@ -8,7 +8,7 @@ import { planMigration } from '../../src/generate/set-up/plan.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { createStatements } from '../../src/sql/create.js';
-import type { LiveColumn, LiveTable } from '../../src/check/schema/live.js';
+import type { LiveColumn, LiveTable } from '../../src/sql/live.js';
 import { outboxTable, type ColumnSpec } from '../../src/sql/tables.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';

@@ -7,13 +7,13 @@ import { rulesOnTables } from '../schema/rules.js';
 import { indexLeftOver } from '../schema/rules/index-left-over.js';
 import { indexName, keyName, tableSpecs, withOwnNames, type Dialect } from '../../sql/tables.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { builderFor } from './builders/registry.js';
+import { builderFor } from '../../tables/builders/registry.js';
 import { follow, type Migration, type Outcome } from './follow.js';
 import { historiesOf, maker, type History } from './histories.js';
-import { inOrder, type MigrationFile } from './order.js';
-import { readScript } from './read-script.js';
-import { broughtAlong, filesFor, loadScript, scriptOf } from './sources.js';
-import { readSql } from './sql/read.js';
+import { inOrder } from './order.js';
+import { readScript } from '../../tables/read-script.js';
+import { broughtAlong, filesFor, loadScript, scriptOf, type MigrationFile } from '../../tables/sources.js';
+import { readSql } from '../../tables/sql/read.js';
 import { isInTransaction, TRANSACTIONS_OFF } from './transactions.js';
 
 /** What the text of migrations tells. That an index failed to build, and was left behind, only a server knows. */

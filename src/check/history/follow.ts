@@ -4,16 +4,10 @@ import { indexInTransaction, indexNotSure, migrationNotRead } from '../code-rule
 import { checkTable } from '../schema/check.js';
 import { tableMissing } from '../schema/rules/table-missing.js';
 import { specFor, type Dialect, type TableRole } from '../../sql/tables.js';
-import type { Change } from './changes.js';
+import type { Change, MigrationStep } from '../../tables/changes.js';
 import { newModel, toLive, type Model, type ModelTable } from './model.js';
 import { find, play } from './play.js';
 import type { PlayedTable } from './table.js';
-
-/** A statement or call of a migration, and what it changes. */
-export interface MigrationStep {
-  readonly line: number;
-  readonly changes: readonly Change[];
-}
 
 export interface Migration {
   readonly file: string;

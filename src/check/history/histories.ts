@@ -1,8 +1,9 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Dialect } from '../../sql/tables.js';
+import type { MigrationFile } from '../../tables/sources.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { folderOf, orderName, type MigrationFile } from './order.js';
+import { folderOf, orderName } from './order.js';
 
 /** The migrations of one database. */
 export interface History {

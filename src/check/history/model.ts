@@ -1,8 +1,8 @@
 import { isBinaryCollation } from '../schema/introspection/mysql.js';
-import type { LiveIndex, LiveKey, LiveTable } from '../schema/live.js';
+import type { LiveIndex, LiveKey, LiveTable } from '../../sql/live.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
-import { toSurroundings, type Beside } from './beside.js';
-import type { Column, Index, Key, NewTable, TableName } from './changes.js';
+import { toSurroundings, type Beside } from '../../tables/beside.js';
+import type { Column, Index, Key, NewTable, TableName } from '../../tables/changes.js';
 
 export type ModelIndex = Index & {
   readonly name: string;

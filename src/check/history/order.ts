@@ -1,13 +1,8 @@
 import path from 'node:path';
+import type { MigrationFile } from '../../tables/sources.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-
-/** A file with migrations. */
-export interface MigrationFile {
-  readonly file: string;
-  readonly text: string;
-}
 
 /** Tools that take their files in the order of letters, so that `10_` comes before `2_`. */
 const BY_LETTERS =

@@ -1,6 +1,13 @@
 import type { Dialect } from '../../sql/tables.js';
-import { nothingBeside, withBeside, withoutNamed, type Beside } from './beside.js';
-import { columnOf, type Change, type Column, type Index, type IndexReference, type TableName } from './changes.js';
+import { nothingBeside, withBeside, withoutNamed, type Beside } from '../../tables/beside.js';
+import {
+  columnOf,
+  type Change,
+  type Column,
+  type Index,
+  type IndexReference,
+  type TableName,
+} from '../../tables/changes.js';
 import type { Model, ModelIndex, ModelTable } from './model.js';
 
 type Of<K extends Change['kind']> = Extract<Change, { readonly kind: K }>;

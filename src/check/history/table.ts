@@ -1,5 +1,5 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
-import type { LiveTable } from '../schema/live.js';
+import type { LiveTable } from '../../sql/live.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { playHistory } from './check.js';

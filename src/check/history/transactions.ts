@@ -1,4 +1,4 @@
-import { statementsOf } from './sql/tokens.js';
+import { statementsOf } from '../../tables/sql/tokens.js';
 
 /** How a migration tool runs a migration on PostgreSQL. */
 interface Habit {

@@ -1,3 +1,6 @@
+import { sqlChanges } from '../../tables/builders/builder.js';
+import type { Index } from '../../tables/changes.js';
+import { prismaModels } from '../../tables/models/prisma.js';
 import type { DeclaredTable } from './shapes.js';
 import { snake, tableName } from './statement.js';
 
@@ -8,74 +11,60 @@ interface Place {
   readonly line: number;
 }
 
-const CREATE =
-  /\bcreate\s+(?:unlogged\s+|temp(?:orary)?\s+)?table\s+(?:if\s+not\s+exists\s+)?((?:["`\w$[\]]+\.)*["`\w$[\]]+)\s*\(/gi;
+/** Only these statements are parsed: a dump is mostly data. */
+const CREATE = /\bcreate\s+(?:unlogged\s+|temp(?:orary)?\s+)?table\b[^]*?(?=\)\s*;|\bcreate\s+table\b|$)/gi;
+
+/** A name that the code puts together: `$table`. */
+const COMPUTED = /(?<![\w"`$])\$[A-Za-z_][\w$]*/g;
+
+/** `KEY by_name (name)`, which SQLite's dialect takes for a column. */
+const MYSQL_INDEX = /^(?:key|index) (?:$|.*\(\D)/;
 
 /** Tables that SQL creates. */
 export function tablesInSql(sql: string, { file, line }: Place): readonly DeclaredTable[] {
-  return [...sql.matchAll(CREATE)].map((match): DeclaredTable => {
-    const [head, name = ''] = match;
-    const parts = partsOf(
-      sql.slice(match.index + head.length).replace(/--[^\n]*/g, (comment) => ' '.repeat(comment.length)),
-    );
-    const constraint =
-      /^\s*(?:constraint\s+\S+\s+)?(?:primary\s+key|unique(?:\s+(?:key|index))?(?:\s+\w+)?)\s*\(([^)]*)\)/i;
-    const columns = parts
-      .filter((part) => !/^\s*(?:constraint|primary|unique|foreign|check|key|index|exclude|like)\b/i.test(part))
-      .map((part) => ({
-        name: snake(part.trim().split(/\s+/)[0] ?? ''),
-        isKey: /\bprimary\s+key\b|\bunique\b/i.test(part),
-      }));
-    const several = parts
-      .flatMap((part) => constraint.exec(part)?.[1] ?? [])
-      .map((list) => list.split(',').map((each) => snake(each.trim())));
-    return {
-      name: tableName(name),
-      title: snake(name),
-      aliases: [],
-      file,
-      line: line + sql.slice(0, match.index).split('\n').length - 1,
-      columns: columns.map((column) => column.name),
-      unique: [...columns.filter(({ isKey }) => isKey).map((column) => [column.name]), ...several],
-      isClass: false,
-    };
+  return [...sql.matchAll(CREATE)].flatMap(({ 0: statement, index }): DeclaredTable[] => {
+    // The database is not known. SQLite's dialect takes every kind of quote.
+    const [change] = sqlChanges(`${statement.replace(COMPUTED, '"$&"')})`, 'sqlite');
+    if (change?.kind !== 'create-table' || change.made.columns.length === 0) return [];
+    // The parser gives columns in lower case, and `eventId` is to be `event_id`.
+    const spellings = new Map(statement.match(/\w*[a-z\d][A-Z]\w*/g)?.map((word) => [word.toLowerCase(), word]));
+    const nameOf = (column: string): string => snake(spellings.get(column) ?? column);
+    return [
+      {
+        name: tableName(change.table.name),
+        title: snake(change.table.name),
+        aliases: [],
+        file,
+        line: line + sql.slice(0, index).split('\n').length - 1,
+        columns: change.made.columns
+          .filter(({ name, type }) => !MYSQL_INDEX.test(`${name} ${type}`))
+          .map(({ name }) => nameOf(name)),
+        unique: uniqueKeys(change.made.indexes, nameOf),
+        isClass: false,
+      },
+    ];
   });
 }
 
-/** What stands between commas, up to the bracket that closes the table. */
-function partsOf(text: string): readonly string[] {
-  const found = [''];
-  let depth = 0;
-  for (const character of text) {
-    if (character === '(') depth += 1;
-    if (character === ')' && depth-- === 0) break;
-    if (character === ',' && depth === 0) found.push('');
-    else found[found.length - 1] += character;
-  }
-  return found.filter((part) => part.trim() !== '');
-}
-
-/** Models of a Prisma schema: `model Outbox { … @@map("outbox") }`. */
+/** Models of a Prisma schema, with the names that the code has for their fields. */
 export function modelsInPrisma(text: string, file: string): readonly DeclaredTable[] {
-  return [...text.matchAll(/^model\s+(\w+)\s*\{([^]*?)^\}/gm)].map((match): DeclaredTable => {
-    const [, title = '', body = ''] = match;
-    const given = /@@map\(\s*(?:name:\s*)?"([^"]+)"/.exec(body)?.[1];
-    const fields = [...body.matchAll(/^\s*(\w+)\s+\w[\w[\]?]*([^\n]*)$/gm)].map(([, name = '', rest = '']) => ({
-      name: snake(name),
-      isKey: /@id\b|@unique\b/.test(rest),
-    }));
-    const several = [...body.matchAll(/@@(?:id|unique)\(\s*(?:fields:\s*)?\[([^\]]*)\]/g)].map(([, list = '']) =>
-      list.split(',').map((each) => snake(each.trim().replace(/\(.*$/, ''))),
-    );
+  return prismaModels(file, text).map(({ table, model, line, properties, indexes }): DeclaredTable => {
+    const fields = new Map([...properties].map(([field, column]) => [column.toLowerCase(), snake(field)]));
     return {
-      name: tableName(given ?? title),
-      title,
-      aliases: [title],
+      name: tableName(table.name),
+      title: model,
+      aliases: [model],
       file,
-      line: text.slice(0, match.index).split('\n').length,
-      columns: fields.map(({ name }) => name),
-      unique: [...fields.filter(({ isKey }) => isKey).map(({ name }) => [name]), ...several],
+      line,
+      columns: [...fields.values()],
+      unique: uniqueKeys(indexes, (column) => fields.get(column) ?? column),
       isClass: false,
     };
   });
+}
+
+function uniqueKeys(indexes: readonly Index[], nameOf: (column: string) => string): DeclaredTable['unique'] {
+  return indexes
+    .filter(({ isUnique }) => isUnique)
+    .map(({ keys }) => keys.map(({ column, text }) => nameOf(column ?? text)));
 }

@@ -4,7 +4,7 @@ import { readOnly, withConnection, type DatabaseConnection } from './connection.
 import { schemaOf } from './driver-address.js';
 import { introspect } from './introspect.js';
 import { readDatabase } from './introspection/database.js';
-import { isLive, type LiveDatabase, type LiveTable, type MissingTable } from './live.js';
+import { isLive, type LiveDatabase, type LiveTable, type MissingTable } from '../../sql/live.js';
 import { plainName, toProblem, type SchemaRule } from './rule.js';
 import { databaseRules, preconditions, rulesOnTables, tableRules } from './rules.js';
 import { columnsMissing, findOwnMissing } from './rules/columns-missing.js';

@@ -1,5 +1,5 @@
 import { qualified, quote } from '../../sql/identifiers.js';
-import type { LiveIndex, LiveTable } from './live.js';
+import type { LiveIndex, LiveTable } from '../../sql/live.js';
 import { sqlName } from './rule.js';
 import { inboxTable, keyName } from '../../sql/tables.js';
 

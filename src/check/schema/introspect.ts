@@ -3,7 +3,7 @@ import type { DatabaseConnection } from './connection.js';
 import { readMysql } from './introspection/mysql.js';
 import { readPostgresql } from './introspection/postgresql.js';
 import { readSqlite } from './introspection/sqlite.js';
-import type { LiveTable, MissingTable } from './live.js';
+import type { LiveTable, MissingTable } from '../../sql/live.js';
 import type { TableRole } from '../../sql/tables.js';
 
 /** Reads a table as the database has it. Names resolve as they do for the relay. */

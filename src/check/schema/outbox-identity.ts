@@ -1,5 +1,5 @@
 import { quote } from '../../sql/identifiers.js';
-import type { LiveIndex, LiveTable } from './live.js';
+import type { LiveIndex, LiveTable } from '../../sql/live.js';
 
 /** First half of an ALTER TABLE that sets another primary key. */
 export function dropPresent(present: LiveIndex | undefined): string {

@@ -1,5 +1,5 @@
 import { quote, qualified } from '../../sql/identifiers.js';
-import type { LiveIndex, LiveKey, LiveTable } from './live.js';
+import type { LiveIndex, LiveKey, LiveTable } from '../../sql/live.js';
 import { isImplied, isPendingOnly } from './predicate.js';
 import { sqlName } from './rule.js';
 import { indexName, outboxTable, type Dialect } from '../../sql/tables.js';

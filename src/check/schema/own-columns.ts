@@ -1,4 +1,4 @@
-import type { LiveColumn, LiveTable } from './live.js';
+import type { LiveColumn, LiveTable } from '../../sql/live.js';
 import { specFor } from '../../sql/tables.js';
 
 /** Columns of the project's own that refuse every row of ours: they must be filled, and neither a default nor a trigger does it. */

@@ -1,7 +1,7 @@
 import type { Problem } from '../../core/problem.js';
 import type { Severity } from '../../core/finding.js';
 import { qualifiedFor } from '../../sql/identifiers.js';
-import type { LiveDatabase, LiveTable } from './live.js';
+import type { LiveDatabase, LiveTable } from '../../sql/live.js';
 import type { Evidence } from './probe/evidence.js';
 import type { TableRole } from '../../sql/tables.js';
 

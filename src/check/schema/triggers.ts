@@ -1,4 +1,4 @@
-import type { LiveTable, LiveTrigger } from './live.js';
+import type { LiveTable, LiveTrigger } from '../../sql/live.js';
 import { specFor } from '../../sql/tables.js';
 
 /** The trigger that `relay --cdc` writes: a connector reads the log, and the row may go. */

@@ -5,7 +5,7 @@ import type { Problem } from '../../core/problem.js';
 import { nameChange } from '../../check/history/branch.js';
 import { historyProblems, historyRules } from '../../check/history/check.js';
 import { lostIndexProblems } from '../../check/history/hand-made.js';
-import { modelProblems } from '../../check/history/models/check.js';
+import { modelProblems } from '../../check/history/models.js';
 import { findOutboxQueries, outboxProblems } from '../../check/outboxes/check.js';
 import type { OutboxQuery } from '../../check/outboxes/queries.js';
 import { outboxRules } from '../../check/outboxes/rules.js';

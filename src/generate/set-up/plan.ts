@@ -8,7 +8,7 @@ import { howToMigrate } from '../migrations/how-to-migrate.js';
 import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../migrations/tool.js';
 import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../sql/create.js';
 import { qualifiedFor, tableName } from '../../sql/identifiers.js';
-import { isLive, type LiveTable, type MissingTable } from '../../check/schema/live.js';
+import { isLive, type LiveTable, type MissingTable } from '../../sql/live.js';
 import { rotationOf } from '../../sql/partitions.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
 import { hasScope } from '../../scaffold/node/delivery.js';

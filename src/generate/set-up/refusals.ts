@@ -1,7 +1,7 @@
 import type { Reason } from '../../core/outcome.js';
 import type { MigrationOption, MigrationTool } from '../migrations/tool.js';
 import type { NewTable } from '../../sql/create.js';
-import { isLive } from '../../check/schema/live.js';
+import { isLive } from '../../sql/live.js';
 import { indexName, keyName } from '../../sql/tables.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { MigrationRequest } from './plan.js';

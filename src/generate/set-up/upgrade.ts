@@ -5,7 +5,7 @@ import type { MigrationSource, MigrationTool, NewMigration } from '../migrations
 import type { NewTable } from '../../sql/create.js';
 import { displayName } from '../../sql/identifiers.js';
 import { nullableKeys, unknownConsumer } from '../../check/schema/inbox-unique.js';
-import { isLive, type LiveTable } from '../../check/schema/live.js';
+import { isLive, type LiveTable } from '../../sql/live.js';
 import { debeziumOutbox, specFor } from '../../sql/tables.js';
 import { compareTable } from '../../check/schema/upgrade/compare.js';
 import type { Step } from '../../check/schema/upgrade/step.js';

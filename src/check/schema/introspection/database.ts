@@ -1,5 +1,5 @@
 import type { DatabaseConnection } from '../connection.js';
-import type { LiveDatabase, PlannerSetting, Snapshot } from '../live.js';
+import type { LiveDatabase, PlannerSetting, Snapshot } from '../../../sql/live.js';
 
 /** What a transaction may be open for before it is told. */
 export interface Patience {

@@ -1,5 +1,5 @@
 import type { DatabaseConnection } from '../connection.js';
-import type { LiveTrigger, Surroundings } from '../live.js';
+import type { LiveTrigger, Surroundings } from '../../../sql/live.js';
 
 interface TableName {
   readonly schema: string;

@@ -8,7 +8,7 @@ import {
   type LiveKey,
   type LiveTable,
   type MissingTable,
-} from '../live.js';
+} from '../../../sql/live.js';
 import type { TableRole } from '../../../sql/tables.js';
 import { partitionColumns, readSurroundings } from './mysql-surroundings.js';
 

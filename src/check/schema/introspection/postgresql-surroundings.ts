@@ -1,5 +1,5 @@
 import type { DatabaseConnection } from '../connection.js';
-import type { Surroundings } from '../live.js';
+import type { Surroundings } from '../../../sql/live.js';
 
 /** Reads what else has a say in the rows of a table. Catalogs only. */
 export async function readSurroundings(connection: DatabaseConnection, oid: string): Promise<Surroundings> {

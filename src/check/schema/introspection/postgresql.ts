@@ -9,7 +9,7 @@ import {
   type LiveTable,
   type MissingTable,
   type TakenName,
-} from '../live.js';
+} from '../../../sql/live.js';
 import type { TableRole } from '../../../sql/tables.js';
 import { readSurroundings } from './postgresql-surroundings.js';
 

@@ -1,5 +1,5 @@
 import type { DatabaseConnection } from '../connection.js';
-import type { LiveTrigger, Surroundings } from '../live.js';
+import type { LiveTrigger, Surroundings } from '../../../sql/live.js';
 
 /** Reads what else has a say in the rows of a table of SQLite. */
 export async function readSurroundings(

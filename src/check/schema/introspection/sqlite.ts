@@ -1,7 +1,7 @@
 import type { TablesConfig } from '../../../core/config.js';
 import type { DatabaseConnection } from '../connection.js';
 import { tableName } from '../../../sql/identifiers.js';
-import type { LiveIndex, LiveKey, LiveTable, MissingTable } from '../live.js';
+import type { LiveIndex, LiveKey, LiveTable, MissingTable } from '../../../sql/live.js';
 import type { TableRole } from '../../../sql/tables.js';
 import { readSurroundings } from './sqlite-surroundings.js';
 

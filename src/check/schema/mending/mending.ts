@@ -1,4 +1,4 @@
-import type { LiveColumn, LiveIndex, LiveTable } from '../live.js';
+import type { LiveColumn, LiveIndex, LiveTable } from '../../../sql/live.js';
 import type { ColumnSpec, Dialect } from '../../../sql/tables.js';
 import { mysqlMending } from './mysql.js';
 import { postgresqlMending } from './postgresql.js';

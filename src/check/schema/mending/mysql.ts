@@ -1,7 +1,7 @@
 import { columnText, createStatements } from '../../../sql/create.js';
 import { quoteFor } from '../../../sql/identifiers.js';
 import { unknownConsumer } from '../inbox-unique.js';
-import type { LiveIndex, LiveTable } from '../live.js';
+import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { freeName } from '../outbox-index.js';
 import { sqlName } from '../rule.js';
 import { indexName, outboxTable, tableSpecs } from '../../../sql/tables.js';

@@ -1,7 +1,7 @@
 import { createStatements } from '../../../sql/create.js';
 import { qualified, quote } from '../../../sql/identifiers.js';
 import { replaceUnique, unknownConsumer } from '../inbox-unique.js';
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { dropPresent } from '../outbox-identity.js';
 import { replaceIndex } from '../outbox-index.js';
 import { remainders } from '../../../sql/partitions.js';

@@ -1,5 +1,5 @@
 import { kindOf } from '../column-kinds.js';
-import type { LiveColumn } from '../live.js';
+import type { LiveColumn } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, type SchemaRule } from '../rule.js';
 import { specFor } from '../../../sql/tables.js';

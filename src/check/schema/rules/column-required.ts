@@ -1,4 +1,4 @@
-import type { LiveColumn } from '../live.js';
+import type { LiveColumn } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, type SchemaRule } from '../rule.js';
 import { specFor } from '../../../sql/tables.js';

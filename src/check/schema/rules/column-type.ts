@@ -1,5 +1,5 @@
 import { kindOf, lengthOf, type ColumnKind } from '../column-kinds.js';
-import type { LiveColumn, LiveTable } from '../live.js';
+import type { LiveColumn, LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, type SchemaRule } from '../rule.js';
 import { specFor } from '../../../sql/tables.js';

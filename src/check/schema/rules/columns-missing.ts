@@ -1,5 +1,5 @@
 import type { TablesConfig } from '../../../core/config.js';
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { ownState } from '../own-columns.js';
 import { plainName, type Fault, type SchemaRule } from '../rule.js';

@@ -1,6 +1,6 @@
 import { quote } from '../../../sql/identifiers.js';
 import { nearestUnique } from '../inbox-unique.js';
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, sqlName, type Fault, type SchemaRule } from '../rule.js';
 

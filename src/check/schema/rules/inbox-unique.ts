@@ -1,5 +1,5 @@
 import { nearestUnique } from '../inbox-unique.js';
-import type { LiveIndex } from '../live.js';
+import type { LiveIndex } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { describeIndex } from '../outbox-index.js';
 import { plainName, type SchemaRule } from '../rule.js';

@@ -1,6 +1,6 @@
 import { qualified } from '../../../sql/identifiers.js';
 import { nearestUnique } from '../inbox-unique.js';
-import type { LiveIndex, LiveTable } from '../live.js';
+import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { nearestIndex } from '../outbox-index.js';
 import { plainName, type SchemaRule } from '../rule.js';
 

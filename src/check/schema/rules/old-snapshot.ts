@@ -1,5 +1,5 @@
 import { literal } from '../../../sql/identifiers.js';
-import type { Snapshot } from '../live.js';
+import type { Snapshot } from '../../../sql/live.js';
 import type { DatabaseRule } from '../rule.js';
 
 export const oldSnapshot: DatabaseRule = {

@@ -1,4 +1,4 @@
-import type { LiveIndex } from '../live.js';
+import type { LiveIndex } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { nearestIndex } from '../outbox-index.js';
 import { plainName, type SchemaRule } from '../rule.js';

@@ -1,4 +1,4 @@
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { describeIndex, nearestIndex } from '../outbox-index.js';
 import { plainName, type SchemaRule } from '../rule.js';

@@ -1,5 +1,5 @@
 import { refusesSecond } from '../inbox-unique.js';
-import type { LiveIndex, LiveTable } from '../live.js';
+import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { describeIndex, nearestIndex } from '../outbox-index.js';
 import { plainName, type SchemaRule } from '../rule.js';

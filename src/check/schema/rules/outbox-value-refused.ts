@@ -1,5 +1,5 @@
 import { evaluate, type Row } from '../condition.js';
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, type Fault, type SchemaRule } from '../rule.js';
 import { outboxTable } from '../../../sql/tables.js';

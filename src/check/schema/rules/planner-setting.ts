@@ -1,5 +1,5 @@
 import { quote } from '../../../sql/identifiers.js';
-import type { PlannerSetting } from '../live.js';
+import type { PlannerSetting } from '../../../sql/live.js';
 import type { DatabaseRule } from '../rule.js';
 
 export const plannerSetting: DatabaseRule = {

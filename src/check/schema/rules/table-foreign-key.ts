@@ -1,4 +1,4 @@
-import type { LiveTable, Surroundings } from '../live.js';
+import type { LiveTable, Surroundings } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { plainName, type SchemaRule } from '../rule.js';
 import { inboxTable } from '../../../sql/tables.js';

@@ -1,5 +1,5 @@
 import type { Fault, SchemaRule } from '../rule.js';
-import type { MissingTable } from '../live.js';
+import type { MissingTable } from '../../../sql/live.js';
 
 /** The table does not resolve. It is reported by itself: there is nothing that another rule could look at. */
 export const tableMissing: Pick<SchemaRule, 'id' | 'title' | 'severity'> = {

@@ -1,4 +1,4 @@
-import type { LiveTable, Partitions } from '../live.js';
+import type { LiveTable, Partitions } from '../../../sql/live.js';
 import { mendingOf } from '../mending/mending.js';
 import { remainders } from '../../../sql/partitions.js';
 import { plainName, type SchemaRule } from '../rule.js';

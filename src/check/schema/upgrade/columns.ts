@@ -1,6 +1,6 @@
 import { columnText, type NewTable } from '../../../sql/create.js';
 import { qualifiedFor, quoteFor } from '../../../sql/identifiers.js';
-import type { LiveColumn, LiveTable } from '../live.js';
+import type { LiveColumn, LiveTable } from '../../../sql/live.js';
 import type { ColumnSpec } from '../../../sql/tables.js';
 import { fitOf } from './fit.js';
 import type { Step } from './step.js';

@@ -1,5 +1,5 @@
 import type { NewTable } from '../../../sql/create.js';
-import type { LiveTable } from '../live.js';
+import type { LiveTable } from '../../../sql/live.js';
 import { ownState, unfilledColumns } from '../own-columns.js';
 import type { ColumnSpec, TableSpec } from '../../../sql/tables.js';
 import { columnSteps } from './columns.js';

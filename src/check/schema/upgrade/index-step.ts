@@ -1,6 +1,6 @@
 import { indexStatement, type NewTable } from '../../../sql/create.js';
 import { qualifiedFor, quoteFor } from '../../../sql/identifiers.js';
-import type { LiveIndex, LiveTable } from '../live.js';
+import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { nearestIndex } from '../outbox-index.js';
 import { indexName, isMysql, type Dialect } from '../../../sql/tables.js';
 import type { Step } from './step.js';

@@ -1,7 +1,7 @@
 import { columnText, type NewTable } from '../../../sql/create.js';
 import { qualifiedFor, quoteFor } from '../../../sql/identifiers.js';
 import { nearestUnique, nullableKeys, tooStrict, unknownConsumer } from '../inbox-unique.js';
-import type { LiveIndex, LiveTable } from '../live.js';
+import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { keyName, type ColumnSpec } from '../../../sql/tables.js';
 import { fitOf } from './fit.js';
 import { definitionOf } from './index-step.js';

@@ -188,9 +188,9 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
 function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
   const isOmitted = /\binsertable\W+false/.test(text);
   if (SQL_TIME.test(text) && (entity === null || isOmitted)) return true;
-  const columns = findTimedColumns(code).filter((each) => each.table === table);
+  const columns = findTimedColumns(code, table);
   const named = isOmitted || columns.length === 0 ? '' : text.toLowerCase().replaceAll('_', '');
-  return columns.some(({ column }) => !named.includes(column));
+  return columns.some((column) => !named.includes(column));
 }
 
 /** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */

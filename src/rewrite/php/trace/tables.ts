@@ -1,53 +1,44 @@
 /** What the migrations, SQL files and mappings of a service say about its tables. */
+import { oncePerText } from '../../../core/memo.js';
+import { declaredIn } from '../../../tables/models/read.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
+import { tableKeysIn } from '../../engine/table-keys.js';
 import { oncePerService, type PhpCode } from './code.js';
 import type { RowChange } from './row-changes.js';
 
-const readSchemaFiles = oncePerService(({ context: { workspace, service } }) =>
-  workspace
-    .files()
-    .filter((file) => /\.sql$|migration.*\.php$/i.test(file) && isInFolder(file, service.root))
-    .map((file) => workspace.read(file) ?? ''),
+const findTables = oncePerService(({ context }) =>
+  tableKeysIn(
+    context,
+    context.workspace
+      .files()
+      .filter((file) => /\.sql$|migration.*\.php$/i.test(file) && isInFolder(file, context.service.root)),
+  ),
 );
 
-/** Returns the text after each CREATE TABLE or ALTER TABLE, which starts with the table's name. */
-function definitionsIn(text: string): readonly string[] {
-  return text.split(/\b(?:CREATE|ALTER) TABLE\s+(?:IF NOT EXISTS\s+|ONLY\s+)?/i).slice(1);
-}
-
-function tableOf(definition: string): string {
-  return toTableKey(/(\w+)\W*[\s(]/.exec(definition)?.[1] ?? '');
-}
-
-/** The columns whose default is the time. */
-export const findTimedColumns = oncePerService((code) =>
-  readSchemaFiles(code)
-    .flatMap(definitionsIn)
-    .filter((text) => /\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/i.test(text))
-    .flatMap((text) =>
-      [...text.matchAll(/(\w+)\W*\s(?:TIMESTAMP|SET\s)[^,;]*?\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/gi)].map(
-        ([, column = '']) => ({ table: tableOf(text), column: toTableKey(column) }),
-      ),
+const mapsUniqueKey = oncePerService(({ context: { workspace } }) =>
+  oncePerText((file) =>
+    declaredIn(workspace, file, workspace.read(file) ?? '').some(({ indexes }) =>
+      indexes.some(({ isUnique, isPrimary }) => isUnique && !isPrimary),
     ),
+  ),
 );
 
-/** A primary key that is not called `id` is taken for a natural one, which two calls may share. */
-const UNIQUE_IN_SQL =
-  /^[^;]*(?:\bUNIQUE\b|\bPRIMARY KEY\s*\((?!\W*(?:uu)?id\W*\))|[(,]\s*["`]?(?!(?:uu)?id\b|CONSTRAINT\b)\w+\b[^,;]*\bPRIMARY KEY\b(?!\s*\())/i;
-
-const findUniqueTables = oncePerService((code) => {
-  const definitions = readSchemaFiles(code).flatMap((text) => [
-    ...definitionsIn(text).filter((each) => UNIQUE_IN_SQL.test(each)),
-    ...text.split(/\bCREATE UNIQUE INDEX\b[^;]*?\bON\s+/i).slice(1),
-  ]);
-  return new Set(definitions.map(tableOf));
-});
+/** Returns the columns of a table whose default is the time. */
+export function findTimedColumns(code: PhpCode, table: string): readonly string[] {
+  return findTables(code)(table)
+    .columns.filter((column) => /^(?:now\(\)|CURRENT_TIMESTAMP)/i.test(column.default ?? ''))
+    .map(({ name }) => toTableKey(name));
+}
 
 /** Whether an insert has to wait for another call that has inserted the same value. */
-export function hasUniqueKey(code: PhpCode, { table, text }: RowChange): boolean {
+export function hasUniqueKey(code: PhpCode, { table, text, entity }: RowChange): boolean {
+  const keys = findTables(code)(table);
   return (
-    /\bunique\s*[:=]\s*true|\bUniqueConstraint\b|\bON\s+CONFLICT\b|\bINSERT\s+IGNORE\b/i.test(text) ||
-    findUniqueTables(code).has(table)
+    /\bON\s+CONFLICT\b|\bINSERT\s+IGNORE\b/i.test(text) ||
+    keys.hasUniqueKey ||
+    (entity !== null && mapsUniqueKey(code)(entity.file.path)) ||
+    // A primary key that is not called `id` is taken for a natural one, which two calls may share.
+    keys.primaryKeys.some((columns) => !/^(?:uu)?id$/.test(columns.join()))
   );
 }

@@ -1,0 +1,66 @@
+/** What the migrations and models of a service say about the keys of its tables. */
+import type { ServiceConfig } from '../../core/config.js';
+import { oncePerText } from '../../core/memo.js';
+import { readDefinitions, type Definition } from '../../tables/definitions.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { toTableKey } from './shared-transaction.js';
+
+/** All that any definition gives a table, even if a later migration takes it away. */
+export interface TableKeys {
+  /** Whether a migration shows the whole table. */
+  readonly isKnown: boolean;
+  readonly columns: NonNullable<Definition['columns']>;
+  /** The columns of the primary key, by each definition that has one. */
+  readonly primaryKeys: readonly (readonly string[])[];
+  readonly hasGeneratedKey: boolean;
+  /** Whether it has a unique key besides the primary one. */
+  readonly hasUniqueKey: boolean;
+  readonly hasForeignKey: boolean;
+}
+
+/** Returns a model's or a table's name as `RowChange.table` has it. */
+export function toModelKey(name: string): string {
+  return toTableKey(name.replace(/^.*\./, '').replace(/(?<=.)(?:Model|Entity)$/, ''));
+}
+
+/** Returns a look-up of tables by `toModelKey`. It parses only the files that mention a table that is asked for. */
+export function tableKeysIn(
+  { workspace, service: { database } }: { readonly workspace: Workspace; readonly service: ServiceConfig },
+  files: readonly string[],
+): (table: string) => TableKeys {
+  const dialect = database === null || database === 'mongodb' ? 'postgresql' : database;
+  const wordsIn = oncePerText((file) => (workspace.read(file) ?? '').toLowerCase().replaceAll('_', ''));
+  const definitionsIn = oncePerText((file) => readDefinitions(workspace, file, dialect));
+  const definitionsOf = (table: string): readonly Definition[] =>
+    files
+      .filter((file) => wordsIn(file).includes(table))
+      .flatMap(definitionsIn)
+      .filter(({ names }) => names.some((name) => toModelKey(name) === table || toTableKey(name) === table));
+  return oncePerText((table) => {
+    const aliases = new Set(definitionsOf(table).flatMap(({ names }) => names.map(toModelKey)));
+    return merge([...aliases].flatMap(definitionsOf));
+  });
+}
+
+/** Defaults and types of a column whose values no two inserts share. */
+const GENERATED = /generated|identity|nextval|rowid|uuid/i;
+
+function merge(definitions: readonly Definition[]): TableKeys {
+  const columns = definitions.flatMap((each) => each.columns ?? []);
+  const keys = definitions.flatMap(({ indexes = [] }) => indexes).filter(({ isUnique }) => isUnique);
+  const primaryKeys = keys
+    .filter(({ isPrimary }) => isPrimary)
+    .map((key) => key.keys.map(({ column }) => column ?? ''));
+  const unread = definitions.flatMap((each) => each.unread ?? []);
+  return {
+    isKnown: definitions.some(({ isCreated }) => isCreated) && unread.length === 0,
+    columns,
+    primaryKeys,
+    hasGeneratedKey:
+      definitions.some(({ hasGeneratedKey }) => hasGeneratedKey) ||
+      columns.some((each) => primaryKeys.flat().includes(each.name) && GENERATED.test(`${each.type} ${each.default}`)),
+    // What could not be read is taken at its word.
+    hasUniqueKey: keys.some(({ isPrimary }) => !isPrimary) || unread.some((text) => /unique/i.test(text)),
+    hasForeignKey: definitions.some(({ hasForeignKey }) => hasForeignKey),
+  };
+}
