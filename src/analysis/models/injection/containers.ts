@@ -1,3 +1,4 @@
+/** Finds what each dependency injection token is bound to: `bind(TOKEN).to(Orders)`. A "matcher" is an adapter's description of a container. */
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { Catalog } from '../../../adapters/catalog.js';
 import type { BindingMatcher, ContainerMatcher, Use } from '../../../adapters/wiring.js';
@@ -15,6 +16,7 @@ type ObjectBinding = Extract<BindingMatcher, { by: 'object' }>;
 
 /** The project's dependency injection bindings, collected from syntax alone. */
 export interface Bindings {
+  /** The bindings by `tokenKey`. A string token's key starts with a double quote: `"orders`. */
   readonly providers: Map<string, Provider[]>;
   /** The argument types that a container passes to each callback, by function key. */
   readonly given: Map<string, readonly (ExternalName | null)[]>;
@@ -30,7 +32,7 @@ interface Search extends Bindings {
   readonly catalog: Catalog;
   /** The containers that the project imports. */
   readonly containers: readonly ContainerMatcher[];
-  /** Containers that may inject each parameter by its name. */
+  /** Containers that may be in Awilix's "classic" mode, which injects each parameter by its name. */
   readonly classic: Set<ContainerMatcher>;
   /** For each call in a chain, the qualifiers that later calls add. */
   readonly behind: Map<Expression, readonly string[]>;
@@ -38,9 +40,10 @@ interface Search extends Bindings {
   readonly helpers: Map<string, Helper[]>;
 }
 
-/** A function of the project around a binding: `function provide(token, value) { container.register(token, { useValue: value }); }`. */
+/** A project function that wraps a binding: `function provide(token, value) { container.register(token, { useValue: value }); }`. */
 interface Helper {
   readonly provider: Provider;
+  /** The index of the parameter that receives the token. */
   readonly token: number;
   readonly names: readonly string[];
 }
@@ -106,6 +109,7 @@ function noteClass(search: Search, { file }: FileFacts, { id, decorators, fields
   for (const decorator of decorators) noteDecorator(search, file, { file, id }, decorator);
 }
 
+/** Records the bindings of a class decorator, which names the class's token or lists providers: `@registry([{ token, useClass }])`. */
 function noteDecorator(search: Search, file: string, cls: ClassRef, { name, args }: DecoratorFact): void {
   const symbol = search.program.lookup(file, name);
   const key = symbol?.kind === 'external' ? symbolKey(symbol) : null;
@@ -130,6 +134,7 @@ function propertyOf(e: Expression | undefined, name: string): Expression | undef
   return e?.kind === 'object' ? e.properties.find((property) => property.name === name)?.value : undefined;
 }
 
+/** Records the bindings that one expression makes. `home` is the enclosing function, or null outside any. */
 function note(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
   if (e.kind === 'new') recordCallbackTypes(search, file, e);
   const word = e.kind === 'member' ? e.name : e.kind === 'string' ? e.value : null;
@@ -244,6 +249,7 @@ export function qualifiersIn(program: Program, file: string, args: readonly Expr
   return args.map((arg) => constantText(program, file, arg) ?? tokenKey(program, file, arg) ?? dotted(arg) ?? '');
 }
 
+/** Records a binding made by a single call. `binding.by` tells the form of its arguments. */
 function noteCall(
   search: Search,
   at: At,
@@ -259,6 +265,7 @@ function noteCall(
     add(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
 }
 
+/** Records bindings written as objects: `register('Orders', { useClass: Orders })`. */
 function noteObjects(
   search: Search,
   at: At,
@@ -277,7 +284,7 @@ function noteObjects(
   }
 }
 
-/** `register({ orders: asClass(Orders).singleton() })`, also by a constant object, or `register('orders', asClass(Orders))`. */
+/** Records `register({ orders: asClass(Orders).singleton() })`, the same with a constant object, or `register('orders', asClass(Orders))`. */
 function noteNames(
   search: Search,
   at: At,
@@ -301,7 +308,7 @@ function noteNames(
 
 const DEEPEST = 4;
 
-/** `register({ ...makeStores(config), orders: asClass(Orders) })`: what a function of the project returns. */
+/** Records the bindings in the object that a project function returns: `register({ ...makeStores(config) })`. */
 function noteMadeNames(
   search: Search,
   at: At,
@@ -318,6 +325,7 @@ function noteMadeNames(
       noteNames(search, { ...at, file: symbol.file, home }, uses, [step.value], depth + 1);
 }
 
+/** Binds `name` to the argument of the resolver in a chain such as `asClass(Orders).singleton()`. */
 function noteWrapped(
   search: Search,
   at: At,
@@ -364,6 +372,7 @@ function noteInjected(search: Search, file: string, e: CallExpression): void {
   if (matcher !== undefined && symbol !== null) noteCallable(search, matcher, symbol);
 }
 
+/** Records that a container injects by name into a function, or into a class's own or inherited constructor. */
 function noteCallable({ program, injected }: Search, matcher: ContainerMatcher, symbol: Symbol | null): void {
   let at = symbol;
   while (at?.kind === 'class' && program.classFact(at).constructorId === null) at = program.baseOf(at);
@@ -374,7 +383,7 @@ function noteCallable({ program, injected }: Search, matcher: ContainerMatcher, 
   });
 }
 
-/** `loadModules(['services/*.js'], { formatName: 'camelCase' })`: what each of these files exports. */
+/** Binds each file's default export or `module.exports` (`*default`) to the file's name: `loadModules(['services/…'], { formatName: 'camelCase' })`. */
 function noteFiles(search: Search, at: At, args: readonly Expression[]): void {
   for (const { file, name } of filesLoaded(search.program, at.file, args)) {
     const symbol = search.program.exportOf(file, '*default') ?? search.program.exportOf(file, 'default');
@@ -384,6 +393,7 @@ function noteFiles(search: Search, at: At, args: readonly Expression[]): void {
   }
 }
 
+/** Adds a binding. If the token is a parameter, records the enclosing function as a `Helper`, to be resolved at its call sites. */
 function add(search: Search, provider: Provider, token: Expression, names: readonly string[]): void {
   const index = parameterIndex(provider.home, token);
   const found = index >= 0 ? null : tokenKey(search.program, provider.file, token);

@@ -1,3 +1,4 @@
+/** Models the request context that a project builds for a framework's handlers: `new ApolloServer({ context: () => ({ db }) })`. */
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { Catalog } from '../../../adapters/catalog.js';
 import type { ContextMatcher } from '../../../adapters/wiring.js';
@@ -22,8 +23,9 @@ import { injectionState } from './state.js';
 interface Made {
   readonly file: string;
   readonly home: FunctionFact | null;
+  /** The context object, its factory, or a type argument that describes it. */
   readonly of: Expression | { readonly type: TypeFact };
-  /** Only this member is made here. */
+  /** The one property of the context that is defined here, or null for the whole context. */
   readonly member: string | null;
 }
 
@@ -74,6 +76,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
   return { made, given };
 }
 
+/** Returns the context definitions among a call's arguments, including the properties that a middleware adds: `next({ ctx: { user } })`. */
 function findDefinitions(
   program: Program,
   file: string,
@@ -107,7 +110,7 @@ function findDefinitions(
   return passed === null ? found : [...found, { of: passed, member: null }];
 }
 
-/** `{ Mutation: { place(parent, args, context) {…}, cancel } }`. */
+/** Records the argument types of GraphQL resolvers: `{ Mutation: { place(parent, args, context) {…}, cancel } }`. */
 function noteResolvers(
   program: Program,
   file: string,
@@ -121,7 +124,7 @@ function noteResolvers(
   }
 }
 
-/** Keys of the functions in an object, also one that is a module: `const Mutation = require('./mutations')`. */
+/** Returns the keys of the functions in an expression, looking into objects, variables and modules: `const Mutation = require('./mutations')`. */
 export function functionsIn(program: Program, file: string, e: Expression, depth: number): readonly string[] {
   if (depth > DEEPEST) return [];
   if (e.kind === 'function') return [functionKey(file, e.id)];
@@ -146,7 +149,7 @@ export function functionsIn(program: Program, file: string, e: Expression, depth
 
 const known = new WeakMap<InterpreterState, Map<Made, Value>>();
 
-/** Returns a property of a container's cradle or of a request context, or null if the type is neither. */
+/** Returns a property of a request context or of a cradle (Awilix's object of all services). Null if the type is neither. */
 export function givenMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
   if (state.catalog.isCradle(type)) return resolveCradleProperty(state, file, name);
   return injectionState(state).contexts.has(type) ? contextMember(state, type, name) : null;

@@ -9,7 +9,7 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import { symbolKey } from '../../symbols/program.js';
 import { noteAction } from './service-objects.js';
 
-/** Records the actions of decorated services, which are called by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
+/** Records the actions of Moleculer service classes, for calls by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
 export function noteDecoratedServices(state: InterpreterState): void {
   const all = [...state.program.files.values()].flatMap(({ file, classes }) =>
     classes.filter(({ decorators }) => decorators.length > 0).map((cls) => ({ file, cls })),
@@ -22,6 +22,7 @@ export function noteDecoratedServices(state: InterpreterState): void {
   }
 }
 
+/** Records each `@Action()` method as `service.method`. The service's name is its `name` option, or else its class name. */
 function noteMethods(
   state: InterpreterState,
   file: string,
@@ -32,6 +33,7 @@ function noteMethods(
   const given = options === undefined ? undefined : evaluate(state, moduleFrame(state, file), options);
   const own = given?.kind === 'object' ? given.fields.get('name') : undefined;
   const target = own?.kind === 'string' ? own.value : name;
+  // The framework passes these arguments (`ctx`) to every action.
   const preset = (matcher.groups[matcher.callable]?.gives ?? []).map((gives) => externalOf(gives));
   for (const method of methods) {
     const { decorators } = state.program.functionFact(file, method.id);

@@ -1,3 +1,4 @@
+/** Resolves the values that dependency injection provides. Tokens are looked up by `tokenKey`; a string token's key starts with `"`. */
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { ContainerMatcher } from '../../../adapters/wiring.js';
 import { getOrMake } from '../../../core/memo.js';
@@ -21,7 +22,7 @@ import { constantText, tokenKey, unwrapped } from '../../symbols/tokens.js';
 import { namedKey, qualifiersIn } from './containers.js';
 import { injectionState, type Provider } from './state.js';
 
-/** A request to a container: the token, and qualifiers that select among its bindings. */
+/** A request to a container: the token, qualifiers that select among its bindings (`names`), and whether it wants a list of all. */
 interface Asked {
   readonly token: Expression | null;
   readonly names: readonly string[];
@@ -30,7 +31,7 @@ interface Asked {
 
 type Evaluate = (file: string, expression: Expression) => Value;
 
-/** Returns the value injected into a parameter or field. */
+/** Returns the value injected into a parameter or field: `@Inject(ORDERS) orders: OrderStore`. */
 export function injectedValue(
   state: InterpreterState,
   file: string,
@@ -51,6 +52,7 @@ export function injectedValue(
       return externalOf(handleType(state, given), given.ambient ? { transaction: { kind: 'ambient' } } : {});
     otherwise ??= state.catalog.injects(name);
     const asks = state.catalog.injector(name);
+    // `which` is a qualifier such as `@named('cold')`; `one` and `all` give the token.
     if (asks === 'which') asked.names.push(...qualifiersIn(state.program, file, decorator.args));
     else if (asks !== undefined) {
       asked.token = decorator.args[0] ?? null;
@@ -85,6 +87,7 @@ function resolveDecorator(program: Program, file: string, name: string): Symbol 
   return isHandedOn ? program.lookup(symbol.file, dotted(made.callee) ?? '') : symbol;
 }
 
+/** Returns the value bound to a token, or else the declared type's value. A declared library type wins, unless the bound value extends it. */
 function askedValue(
   state: InterpreterState,
   file: string,
@@ -121,6 +124,7 @@ export function callContainer(state: InterpreterState, file: string, type: strin
   const [token, name] = call.fact.args;
   const [given = UNKNOWN] = call.args;
   if (container === undefined || gives === undefined || token === undefined) return null;
+  // This kind of method instantiates its argument instead of looking up a token.
   if (gives === 'made') return instantiate(state, { container: { matcher: container, receiver: null } }, given);
   const [of] = call.fact.typeArgs;
   const inFile: Evaluate = (at, expression) => evaluate(state, moduleFrame(state, at), expression);
@@ -150,6 +154,7 @@ export function resolveInjectedArguments(
 ): readonly Value[] | null {
   const injected = injectionState(state).injected.get(functionKey(file, fact.id));
   if (injected === undefined) return givenByTokens(state, file, fact);
+  // Awilix passes one object with all services, the "cradle", or in classic mode one service for each parameter name.
   const cradle = externalOf(injected.matcher.byName?.cradle as string);
   return fact.parameters.map(({ binding, type }, index) => {
     const isNamed =
@@ -264,7 +269,7 @@ function boundValue(state: InterpreterState, file: string, key: string, inFile: 
 /** Options by which a tag defines its own service: `extends Effect.Service<Orders>()('Orders', { effect: makeOrders })`. */
 const MADE_BY = new Set(['effect', 'scoped', 'succeed', 'sync']);
 
-/** Returns the service for a tag, `yield* Orders`, from a layer or from its type, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null if the class is not a tag. */
+/** Returns the service for a tag of the Effect library, `yield* Orders`, from a layer or from its type, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null if the class is not a tag. */
 export function taggedService(state: InterpreterState, file: string, ref: ClassRef): Value | null {
   const provided = union(...providedUnder(state, file, symbolKey({ kind: 'class', ...ref })));
   const { base } = state.program.classFact(ref);
@@ -330,6 +335,7 @@ function isBoundOnContainer(state: InterpreterState, provider: Provider): boolea
   return isContainer;
 }
 
+/** Evaluates one binding: `useValue`, `useFactory`, `useExisting` (an alias of another token) or `useClass`. */
 function providedValue(state: InterpreterState, provider: Provider, inFile: Evaluate, depth: number): Value {
   const { file, use, of, home } = provider;
   if ('symbol' in of && of.symbol.kind === 'external' && use === 'value')
@@ -359,6 +365,7 @@ function instantiate(state: InterpreterState, { container }: Pick<Provider, 'con
     : factoryValue(state, container?.matcher, value);
 }
 
+/** Returns a factory's result, from its declared return type or by interpreting its body. */
 function factoryValue(state: InterpreterState, matcher: ContainerMatcher | undefined, value: Value): Value {
   if (value.kind !== 'function') return UNKNOWN;
   const fact = state.program.functionFact(value.file, value.id);

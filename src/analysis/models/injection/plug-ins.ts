@@ -10,7 +10,7 @@ import { functionsIn } from './contexts.js';
 
 type CallExpression = Extract<Expression, { kind: 'call' }>;
 
-/** Finds the plug-ins that a framework calls with the application, though the project never passes them to it. Returns their argument types by function key. */
+/** Finds Fastify-style plug-ins, `fp(async (app) => …)`, even if their registration is not seen. Returns their argument types by function key. */
 export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<string, readonly ExternalName[]> {
   const found = new Map<string, readonly ExternalName[]>();
   const imported = [...program.importedModules()];
@@ -29,6 +29,7 @@ export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<str
   return found;
 }
 
+/** Whether a module is one of a framework's packages: `fastify` covers `fastify/types` and `fastify-plugin`. */
 function isOf(family: readonly string[], module: string): boolean {
   return family.some((name) => module === name || module.startsWith(`${name}/`) || module.startsWith(`${name}-`));
 }
@@ -52,6 +53,7 @@ function plugInsAt(
   if (callee.kind !== 'member' || callee.name !== call) return [];
   const registered = packageNamed(program, file, first);
   if (registered === null || !isOf(family, registered)) return [];
+  // A function that calls `app.register(cors)` on its first parameter is a plug-in itself.
   const own = home !== null && callee.object.kind === 'name' ? ownerOf(program, file, home, callee.object.name) : [];
   return loaders.includes(registered) && options !== undefined ? [...own, ...loadedFrom(program, file, options)] : own;
 }

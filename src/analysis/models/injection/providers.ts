@@ -15,7 +15,7 @@ const USES = [
   ['useValue', 'value'],
 ] as const;
 
-/** Collects by token every `{ provide, useClass | useExisting | useFactory | useValue }` and every container binding. */
+/** Collects, by token, every Nest provider `{ provide, useClass | useExisting | useFactory | useValue }` and every container binding. */
 export function collectProviders(program: Program, catalog: Catalog): Bindings & { readonly factories: Factories } {
   const bindings = collectBindings(program, catalog);
   const { providers } = bindings;
@@ -52,7 +52,7 @@ function keyOfFunction(program: Program, file: string, e: Expression | undefined
   return symbol?.kind === 'function' ? functionKey(symbol.file, symbol.id) : null;
 }
 
-/** Records the named providers of a library module: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
+/** Binds each client's `name` to the client type that a library module creates: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
 function noteRegistered(
   program: Program,
   catalog: Catalog,

@@ -1,3 +1,4 @@
+/** Models Moleculer services, which are object literals: `{ name: 'orders', actions: { place(ctx) {…} }, events: {…}, methods: {…} }`. */
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { Catalog } from '../../../adapters/catalog.js';
 import type { ServiceMatcher } from '../../../adapters/wiring.js';
@@ -17,7 +18,7 @@ import { injectionState } from './state.js';
 
 type ObjectValue = Extract<Value, { kind: 'object' }>;
 
-/** How deep functions are looked for in a group: `hooks: { before: { create: [check] } }`. */
+/** Maximum nesting depth of functions in a group (a property such as `actions`, `events` or `hooks`): `hooks: { before: { create: [check] } }`. */
 const DEEPEST = 3;
 
 /** Finds the object literals that a framework turns into services. */
@@ -39,7 +40,7 @@ function isServiceOf(
   { properties, groups, methods, mixins }: ServiceMatcher,
   { properties: own }: Extract<Expression, { kind: 'object' }>,
 ): boolean {
-  // `{ name: 'orders', mixins: [DbService] }` has the actions of its mixins, `{ name: 'orders', actions: makeActions() }` those that it is given.
+  // `{ name: 'orders', mixins: [DbService] }` has the actions of its mixins, `{ name: 'orders', actions: makeActions() }` those that the call returns.
   const isMixed =
     own.some(({ name, value }) => name === 'name' && value.kind !== 'object') &&
     own.some(({ name, value }) => name === mixins && value.kind === 'array');
@@ -77,6 +78,7 @@ export function bindService(state: InterpreterState, frame: Frame, e: Expression
   const matcher = injectionState(state).services.get(e);
   if (matcher === undefined) return;
   const named = object.fields.get('name');
+  // The members of `this` in the service's functions. `collectMembers` fills them in below.
   const own = new Map<string, Value>();
   const self: Value =
     frame.self.kind === 'instance'
@@ -114,7 +116,7 @@ function noteActions(
   const stored = storesOf(matcher, object, 0)
     .filter((name) => !names.has(name))
     .map((name) => [name, { orm: matcher.afterWrite.orm, target }] as const);
-  // `this.actions.update(order, { parentCtx: ctx })`
+  // A mixin's write actions can be called on the service too: `this.actions.update(order, { parentCtx: ctx })`
   if (handlers?.kind === 'object')
     for (const [name] of stored)
       handlers.fields.set(name, { kind: 'method', object: externalOf(matcher.stores.on, { target }), name });
@@ -149,9 +151,11 @@ interface Service {
   readonly state: InterpreterState;
   readonly matcher: ServiceMatcher;
   readonly self: Value;
+  /** The service's name, which also stands for its table. */
   readonly target: string | null;
 }
 
+/** Binds the functions of one group. In `events`, each also subscribes to the event that its key names. */
 function bindGroup(service: Service, name: string, group: ObjectValue): void {
   const { gives = [], subscribes } = service.matcher.groups[name] ?? {};
   for (const [key, value] of group.fields) {
@@ -172,6 +176,7 @@ function bindIn(service: Service, value: Value, gives: readonly ExternalName[], 
   return value;
 }
 
+/** Returns a function with the service as `this`. `how` has its argument types or, for a hook that runs after a write, the hook's name. */
 function bound(
   { state, matcher, self, target }: Service,
   value: FunctionValue,

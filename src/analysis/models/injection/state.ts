@@ -18,7 +18,7 @@ export interface Provider {
   readonly of: Expression | { readonly symbol: Symbol };
   /** The enclosing function, if any. */
   readonly home: FunctionFact | null;
-  /** For a binding made by a call: its receiver, and the container that it must be. Null for a decorator or a literal. */
+  /** The kind of container, and the binding call's receiver (null if there is none). Null for Nest's providers. */
   readonly container: {
     readonly matcher: ContainerMatcher;
     readonly receiver: { readonly of: Expression; readonly file: string; readonly home: FunctionFact | null } | null;
@@ -28,10 +28,11 @@ export interface Provider {
 /** How a container calls a function. */
 export interface Injected {
   readonly matcher: ContainerMatcher;
-  /** Each parameter gets the binding of its own name. */
+  /** True if each parameter gets the binding of its own name (Awilix's classic mode), not one object with all services. */
   readonly isClassic: boolean;
 }
 
+/** The `inject` lists of each `useFactory` function, by function key. */
 export type Factories = ReadonlyMap<
   string,
   readonly { readonly file: string; readonly tokens: readonly Expression[] }[]
@@ -67,6 +68,7 @@ export function seedInterpreter(state: InterpreterState): void {
   const { bindings, contexts } = bindingsOf(state);
   for (const [key, names] of [...bindings.given, ...contexts.given, ...findPlugIns(state.program, state.catalog)])
     state.handlers.set(key, givenValues(names));
+  // Properties such as `req.container`. The inner key is the project package that assigns one; '' stands for no particular package.
   for (const [key, name] of bindings.hung) state.extensions.values.set(key, new Map([['', externalOf(name)]]));
   for (const type of contexts.made.keys()) state.contextTypes.add(type);
 }

@@ -1,3 +1,4 @@
+/** Evaluates JavaScript's built-in calls and all unresolved ones. `isOf(call, 'JSON')` tests the name of the receiver. */
 import { harmless } from '../../../adapters/harmless.js';
 import { putInto } from '../../domain/lists.js';
 import { madeOfText } from '../../domain/strings.js';
@@ -45,6 +46,7 @@ import { failureOf } from '../orm/writes.js';
 import { callReflection } from './reflection.js';
 import { isOwnTask } from './timers.js';
 
+/** Whether an unknown value comes from a package without an adapter. `foreign` is that package's name, or '' for a built-in. */
 function isOfPackage(value: Value): boolean {
   return value.kind === 'unknown' && (value.foreign ?? '') !== '';
 }
@@ -52,7 +54,7 @@ function isOfPackage(value: Value): boolean {
 /** `Reflect` methods that read decorator metadata. */
 const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
 
-/** Evaluates a call whose callee is unresolved. Its callbacks still run. */
+/** Evaluates a call whose callee is unresolved, and returns its result. Callbacks still run. `object` is the receiver, or else the callee. */
 export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
   const method = call.method ?? '';
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
@@ -60,9 +62,11 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     putInto(state.lists, object, asItemsOf(object, call.args));
     return UNKNOWN;
   }
+  // The collection is certainly missing or empty, so the callback of `forEach` or `map` never runs.
   if (object === NOTHING && isLoop(method)) return UNKNOWN;
   if (followStream(state, frame, call)) return UNKNOWN;
   if (isTimer(call)) noteTimed(state, frame, call);
+  // `on('message', fn)` and `setInterval(fn)` do not run `fn` now: it escapes, and is analysed as its own entry point.
   if ((HANDLERS_FOR_LATER.test(method) && !isAtEnd(call)) || isInterval(call)) {
     handOver(state, call.args);
     resolveLater(state, frame, call);
@@ -135,7 +139,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
       : runCallbacks(state, frame, call, givenByTimer(call));
   const asked = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
   if (asked.kind !== 'unknown') return asked;
-  // Results of a harmless package are harmless: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.
+  // A package that neither writes nor publishes returns values that do neither: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.
   return object.kind === 'unknown' &&
     (harmless[object.foreign ?? ''] === 'neither' ||
       QUERY_CONDITION_METHOD.test(method) ||
@@ -196,7 +200,7 @@ function isAtEnd({ args: [event], fact }: Call): boolean {
   return event?.kind === 'string' && (ENDS.has(event.value) || closesResponse(fact.callee, event.value));
 }
 
-/** `Reflect.apply(fn, self, args)`. */
+/** Evaluates `Reflect.apply(fn, self, args)` as `fn.apply(self, args)`. */
 function callReflectApply(state: InterpreterState, frame: Frame, call: Call): Value {
   const [fn = UNKNOWN, ...args] = call.args;
   const inner: Call = { ...call, args, fact: { ...call.fact, args: call.fact.args.slice(1) }, method: 'apply' };
@@ -207,7 +211,7 @@ function callReflectApply(state: InterpreterState, frame: Frame, call: Call): Va
   );
 }
 
-/** Infers an unknown function's result from the package of its arguments, such as a model built from a connection. */
+/** Infers an unknown function's result from its arguments: `require('./order')(sequelize, DataTypes)` is a model. Else null. */
 function madeOf(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [source, kit] = call.args;
   const { callee } = call.fact;
@@ -226,6 +230,7 @@ function madeOf(state: InterpreterState, frame: Frame, call: Call): Value | null
   return externalOf(makes);
 }
 
+/** Runs the callback of `map`, `forEach`, `reduce` or the like over the items, adds its effects as a loop, and returns the method's result. */
 function runOverItems(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
   if (object.kind === 'array') state.budget -= object.items.length;
   const [callback] = call.args;

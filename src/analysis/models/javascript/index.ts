@@ -35,6 +35,7 @@ export const javascriptModel: Model = {
   await: (state, frame, operand, value) => awaitThenables(state, frame, { operand, value }),
 };
 
+/** Evaluates `new` for `Promise`, `Map`, `Set` and `Proxy`, and for a class of a module that could not be read. Otherwise null. */
 function newBuiltIn(
   state: InterpreterState,
   frame: Frame,

@@ -20,7 +20,8 @@ export function proxyOf(state: InterpreterState, frame: Frame, [target = UNKNOWN
   if (apply !== null && isCalled) return { ...apply, preset: [target, UNKNOWN], isGivenList: true };
   const isEmpty = target.kind === 'unknown' || (target.kind === 'object' && target.fields.size === 0);
   if (get === null || !isEmpty) return target;
-  // A client that is made when it is first used: `new Proxy({}, { get: (_, name) => connected()[name] })`.
+  // A lazily created client: `new Proxy({}, { get: (_, name) => connected()[name] })`.
+  // Any object indexed by the special key `WHOLE` evaluates to itself, so the trap returns the object that it forwards to.
   const { value } = summarizeFunction(state, { value: get, args: [target, WHOLE, UNKNOWN], home: frame.home });
   const behind = alternatives(value).filter(
     (each) => each !== target && ['external', 'instance', 'object', 'namespace'].includes(each.kind),
@@ -37,11 +38,12 @@ export function callReflection(state: InterpreterState, frame: Frame, { receiver
   if (method === 'get') return mapAlternatives(object, (each) => memberValue(state, frame, each, key.value));
   if (object.kind !== 'object' || (method !== 'set' && method !== 'defineProperty')) return null;
   const value = method === 'set' ? given : describedBy(state, frame, given);
-  // It may be defined on some paths only, or get nothing but attributes.
+  // Keep the old value too: the call may run on some paths only, or set only attributes such as `enumerable`.
   object.fields.set(key.value, union(object.fields.get(key.value) ?? value, value));
   return object;
 }
 
+/** Returns the value of a property descriptor: its getter's result, or its `value`. */
 function describedBy(state: InterpreterState, { home }: Frame, descriptor: Value): Value {
   const getter = functionIn(descriptor, 'get');
   if (getter !== null) return summarizeFunction(state, { value: getter, args: [], home }).value;

@@ -32,6 +32,7 @@ function isPromiseCall(e: Expression): boolean {
   return receiver?.kind === 'name' && receiver.name === 'Promise';
 }
 
+/** Interprets the implicit `thenable.then(resolve, reject)` of an `await`, and returns the value passed to `resolve`. */
 function callThen(state: InterpreterState, frame: Frame, { operand, value: thenable }: Operand): Value {
   const { start, end } = operand;
   const fact: CallFact = {

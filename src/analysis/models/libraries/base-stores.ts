@@ -4,7 +4,7 @@ import type { ExternalValue } from '../../domain/values.js';
 import { chainOf } from '../../interpreter/class-hierarchy.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** Returns the type names of the stores that a class passes to its library base class: `super(repository)`. */
+/** Returns the names of the database types that a project class (`heir`) passes to its library base class: `super(repository)`. */
 export function storesGiven(state: InterpreterState, { heir }: ExternalValue): readonly string[] {
   const { catalog, program } = state;
   const last = heir === undefined ? undefined : chainOf(state, heir).at(-1);

@@ -1,3 +1,4 @@
+/** Evaluates calls into packages by looking them up in `state.catalog`, the adapters' descriptions. A `shape` describes one library type. */
 import { harmless } from '../../../adapters/harmless.js';
 import { mayBeStatement } from '../../domain/strings.js';
 import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Value } from '../../domain/values.js';
@@ -52,7 +53,7 @@ import { invokeByPath } from './invoke-by-path.js';
 import { pushStore } from './outbox-stores.js';
 import { followStream, isPipeline, runStreams } from './streams.js';
 
-/** Calls a method of a type of a package. */
+/** Evaluates a method call on a library object, `pool.query(…)`: adds its effects to the frame and returns its result. */
 export function callExternal(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value {
   const type = `${receiver.module}:${receiver.type}`;
   const method = call.method as string;
@@ -98,6 +99,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
   if (effect !== undefined) {
     const { matcher } = effect;
     if (matcher.commands !== undefined && !isCommandOf(state, frame, matcher.commands, receiver, call)) return UNKNOWN;
+    // `em.persist(order)` only stages a change, which the next flush writes.
     if (matcher.effect === 'stage') {
       frame.reads = true;
       frame.nodes.push({
@@ -114,7 +116,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
       pushPublish(state, frame, matcher, receiver, call);
       if (shape?.sentBy !== undefined) holdMessages(state, frame, call, frame.nodes.slice(before));
       callOwnPublisher(state, frame, matcher, call);
-      // `send(messages, (error) => …)`
+      // Run the completion callback: `send(messages, (error) => …)`.
       if (matcher.transport === 'broker') runCallbacks(state, frame, call, []);
       if (state.catalog.type(type)?.fluent === true) return receiver;
     } else return pushWrite(state, frame, matcher, effect.adapter, receiver, call);
@@ -152,9 +154,11 @@ function adopt(state: InterpreterState, frame: Frame, receiver: ExternalValue, c
   changeReceiver(frame, call, (known) => within(known, joined.transaction));
 }
 
+/** Returns the result of a method that neither writes nor publishes, and runs or registers its callbacks. */
 function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value {
   const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
   const method = call.method as string;
+  // `carried` is the receiver plus the table or transaction that this call names. `yields` is the adapter's return type.
   const carried = carriedBy(state, receiver, call);
   const yields = shape?.members[`${method}()`];
   if (followStream(state, frame, call)) return carried;
@@ -170,10 +174,12 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
     handOver(state, call.args);
     resolveLater(state, frame, call);
   }
+  // Record the methods that the project adds to a schema, model or client.
   if (shape?.collectsFrom?.includes(method) === true) noteClass(state, receiver, call.args[0]);
   for (const { call: name, into } of shape?.collectsBy ?? [])
     if (name === method) noteMethods(state, receiver, { into, args: call.args });
   if (shape?.extendsMembers?.call === method) noteModelMethods(state, shape, call.args[0]);
+  // The method returns the events recorded on the receiver so far.
   if (shape?.noted?.includes(method) === true) return notedEvents(state, receiver);
   if (shape?.plugsIn?.includes(method) === true) {
     const [plugIn = UNKNOWN, ...options] = call.args;
@@ -277,7 +283,7 @@ function callOverList(state: InterpreterState, frame: Frame, name: string, call:
   );
 }
 
-/** Calls a function that a package exports. */
+/** Evaluates a call of a function that a package exports: adds its effects to the frame and returns its result. */
 export function callSymbol(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): Value {
   const folder = loadedFolder(state, frame, module, call);
   if (folder !== null) return folder;
@@ -300,6 +306,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
     state.catalog.transaction(`${module}:*`, name) ??
     (dot > 0 ? state.catalog.transaction(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) : undefined);
   if (transaction !== undefined) return callTransaction(state, frame, transaction, externalOf(whole), call);
+  // The decorator keeps its factory's arguments in `extra`, keyed by index: '0', '1'.
   if (state.catalog.makesDecorator(whole))
     return externalOf(whole, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
   const hook = state.catalog.hookCall(`${module}:*`, name);
@@ -321,7 +328,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
     return call.args[0];
   if (yields !== undefined && state.catalog.type(yields)?.wraps !== undefined)
     return toWrapped(state, externalOf(yields), call.args[0]);
-  // A queue that is made with its worker: `queue(pack, 4)`.
+  // A queue may be created together with its subscriber: `queue(pack, 4)`.
   const heard =
     yields !== undefined && state.catalog.isEmitter(yields)
       ? withIdentity(state, frame, externalOf(yields), call.fact)
@@ -347,9 +354,11 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
   if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0]))
     return call.args[0];
   const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
+  // The library returns a function that it was passed, as `fp(plugIn)` does, so that function does not run here.
   const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && made.kind === 'function';
   if (isPassedOn) handOver(state, call.args);
   if (isPassedOn) noteSharedPlugIn(state, module, made);
+  // `async.waterfall([find, save], done)` runs each function until it has called back.
   if (state.catalog.isSequencer(module) && !isNoted && !frame.registers) {
     frame.nodes.push(...untilResolved(collect(frame, () => runAll(state, frame, call, call.args))));
     return UNKNOWN;
@@ -360,9 +369,9 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
       call,
       foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module),
     );
-  // `Effect.flatMap(Orders, (orders) => orders.place(order))`
+  // The callback receives the service of a tag: `Effect.flatMap(Orders, (orders) => orders.place(order))`
   const service = call.args[0]?.kind === 'class' ? taggedService(state, frame.file, call.args[0].ref) : null;
-  // `create(options, (error, broker) => …)`
+  // Or it receives the function's result: `create(options, (error, broker) => …)`
   const value =
     isNoted || isPassedOn
       ? UNKNOWN
@@ -424,7 +433,7 @@ function asMadeBy(
   );
 }
 
-/** Adds the effect of a library call that is configured as a wrapper. Returns whether it is one. */
+/** Adds the effect of a library call that outboxify.json lists under `publishers` or `writers`. Returns whether it is listed. */
 function callWrapper(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): boolean {
   const special = state.specialExternal(module, name);
   if (special?.kind === 'publish') pushWrapperPublish(state, frame, special.transport, name, call);
@@ -432,7 +441,7 @@ function callWrapper(state: InterpreterState, frame: Frame, module: string, name
   return special !== undefined;
 }
 
-/** Whether the first argument is one of these commands or its class. An unknown argument may be any, so it is recorded as a doubt. */
+/** Whether the first argument is one of these commands, `send(new PutItemCommand(…))`, or its class. If unknown, records an unresolved call. */
 function isCommandOf(
   state: InterpreterState,
   frame: Frame,

@@ -31,7 +31,7 @@ export function madeFor(state: InterpreterState, name: string, args: readonly Va
   return args[0]?.kind === 'string' && state.catalog.isForOne(name) ? args[0].value : null;
 }
 
-/** Returns an instance of a library's class, and records the hooks and subscribers among its arguments. */
+/** Evaluates `new` for the library class `name` (`module:Export`). Returns the instance, and records the hooks and subscribers among its arguments. */
 export function externalInstance(
   state: InterpreterState,
   frame: Frame,
@@ -41,6 +41,7 @@ export function externalInstance(
 ): Value {
   const [first] = args;
   const module = name.slice(0, name.lastIndexOf(':'));
+  // An async storage such as `AsyncLocalStorage` has no name, so its `target` is its allocation site.
   const isKeeper = state.catalog.type(name)?.keeps !== undefined;
   const own = withTypeArgs(
     state,
@@ -61,6 +62,7 @@ export function externalInstance(
   const hook = state.catalog.hookCall(name, '');
   // Options come last, whatever a constructor takes before them.
   if (hook !== undefined) noteHooks(state, frame.file, hook, { args: args.slice(-1), method: '', at: e }, null);
+  // A job queue may be constructed with a connection, whose transaction its jobs then join.
   const madeIn = state.catalog.type(name)?.madeIn;
   const transaction = madeIn === undefined ? undefined : jobTransaction(state, { args }, madeIn);
   if (transaction !== undefined) return { ...made, transaction };

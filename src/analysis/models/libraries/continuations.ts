@@ -4,7 +4,7 @@ import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect, pushChoice } from '../../interpreter/steps.js';
 
-/** Evaluates a call that takes success and failure callbacks: `catchError(undo)`, `tap(commit, undo)`, `tap({ next: commit, error: undo })`. */
+/** Evaluates an RxJS operator with failure callbacks only (`failed`) or both kinds (`either`): `catchError(undo)`, `tap(commit, undo)`, `tap({ next: commit, error: undo })`. */
 export function callContinuation(state: InterpreterState, frame: Frame, kind: 'failed' | 'either', call: Call): Value {
   const { done, failed } = kind === 'failed' ? { done: [], failed: call.args } : split(call.args);
   const value = runCallbacks(state, frame, { ...call, args: done }, []);
@@ -13,6 +13,7 @@ export function callContinuation(state: InterpreterState, frame: Frame, kind: 'f
   return kind === 'failed' ? UNKNOWN : value;
 }
 
+/** Sorts `(next, error, complete)`, or an object with these keys, into success and failure callbacks. */
 function split([first = UNKNOWN, second, third]: readonly Value[]): {
   readonly done: readonly Value[];
   readonly failed: readonly Value[];

@@ -1,3 +1,4 @@
+/** Guesses from names whether an unresolved call writes or publishes. A weak guess becomes a "doubt", an unresolved call that may do so. */
 import { isBuiltin } from 'node:module';
 import { harmless } from '../../../adapters/harmless.js';
 import { applies } from '../../../core/heuristic.js';
@@ -59,6 +60,7 @@ export function noteDoubt(
   )
     return;
   if (closesConnections(call, name)) return;
+  // What is known of the package: `neither` writes nor publishes, `no-store` may publish but never writes.
   const about =
     module === null
       ? undefined
@@ -74,6 +76,7 @@ export function noteDoubt(
     : undefined;
   if (sql !== undefined)
     return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
+  // Some method names are writes of exactly one ORM, whatever the receiver.
   const owner =
     about === undefined && call.receiver !== null && (call.fact.waited || hasTrailingCallback(call))
       ? state.catalog.ownerOfWrite(name)
@@ -139,7 +142,7 @@ function mayWrite({ catalog }: InterpreterState, call: Call, name: string, modul
       call.receiver !== null &&
       (catalog.ownerOfWrite(name) !== undefined || (hasTrailingCallback(call) && CALLBACK_WRITE_METHOD.test(name)))
     );
-  // `db.sql('close_order')`: the statement is kept elsewhere.
+  // `db.sql('close_order')` names a statement that is defined elsewhere, and may write.
   if (
     NAMED_QUERY_METHOD.test(name) &&
     DATABASE_OBJECT.test(lastName(call.receiver)) &&
@@ -196,6 +199,7 @@ function isStringReplace({ fact: { args } }: Call): boolean {
   );
 }
 
+/** Returns `orders` for `orders` or `this.db.orders`, and '' for other expressions. */
 function lastName(receiver: Expression | null): string {
   return receiver?.kind === 'member' || receiver?.kind === 'name' ? receiver.name : '';
 }

@@ -6,7 +6,7 @@ import { callPipe } from './pipes.js';
 import { noteDecoratedScope, withCapturedArguments } from './scope-calls.js';
 import { callSpecial } from './special-calls.js';
 
-/** Calls into packages. It looks each one up in the adapters, and passes it to the ORM, bus or other model that it concerns. */
+/** Calls into packages. Each call is looked up in the adapters and passed to the ORM, bus or other model that handles it. */
 export const librariesModel: Model = {
   specialForm: callPipe,
   finish: noteDecoratedScope,

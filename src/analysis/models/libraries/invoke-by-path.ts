@@ -51,7 +51,7 @@ export function invokeByPath(
   return isForEach ? { kind: 'array', items: results } : union(...results);
 }
 
-/** The names in `'a.b'` or `['a', 'b']`; null if one is not known. */
+/** Returns the property names in `'a.b'` or `['a', 'b']`; null if one is not known. */
 function namesOf(path: Value): readonly string[] | null {
   if (path.kind === 'string') return path.value.split('.');
   if (path.kind !== 'array') return null;

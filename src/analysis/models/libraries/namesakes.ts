@@ -14,6 +14,7 @@ const functionsByName = oncePerObject((program: Program) =>
   groupBy(
     [...program.files.values()].flatMap(({ file, functions }) =>
       functions
+        // Decorated functions are skipped, unless the decorator is our own `@WithOutbox`.
         .filter(({ name, hasBody, decorators }) => name !== null && hasBody && decorators.every(isScopeDecorator))
         .map((fact) => ({ file, fact })),
     ),

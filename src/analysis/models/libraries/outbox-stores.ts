@@ -7,7 +7,7 @@ import { spanOf } from '../../symbols/keys.js';
 import { UNKNOWN_ROUTE } from '../bus/publishes.js';
 import { transactionOfValue } from '../orm/request-transactions.js';
 
-/** Adds a call that stores messages through an outbox library. Outside the transaction of the write, that is still a dual write. */
+/** Adds a `store` effect for a call that stores messages through an outbox library. */
 export function pushStore(
   state: InterpreterState,
   frame: Frame,
@@ -19,6 +19,7 @@ export function pushStore(
   const transaction = handle === undefined ? NO_TRANSACTION : transactionOfValue(state, handle);
   const type = destinationOf(call.args[matcher.messages.argument] ?? UNKNOWN, matcher.messages.destination);
   frame.nodes.push({ kind: 'store', ...at, event: null, type, transaction });
+  // If the connection is known, add a publish too: outside the write's transaction, storing a message is still a dual write.
   if (handle === undefined) return;
   frame.nodes.push({
     kind: 'publish',

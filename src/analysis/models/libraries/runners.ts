@@ -2,7 +2,7 @@ import { alternatives, union, type Value } from '../../domain/values.js';
 import { RUNNER_METHOD } from '../../heuristics/unknown-packages.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** Returns methods that run the functions passed to the constructor of a package without an adapter: `new CircuitBreaker(send)`. Null if none is passed. */
+/** For `new CircuitBreaker(send)` from a package without an adapter, maps likely method names such as `fire` to `send`. Null if no function is passed. */
 export function runnersOf(
   state: InterpreterState,
   module: string,

@@ -1,3 +1,4 @@
+/** Evaluates and records calls of the runtime that outboxify generates. A "scope" is one `withOutbox(options, callback)`. */
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import type { Expression, FunctionFact } from '../../../ir/facts.js';
@@ -17,17 +18,18 @@ import { roundAround } from './scope-rounds.js';
 export interface ScopeCall {
   readonly span: Span;
   readonly line: number;
-  /** Null if it is computed. */
+  /** The migration stage, such as `dual-publish`. Null if it is computed. */
   readonly stage: string | null;
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
-  /** Its callback returns the name of a `return`, `break` or `continue` to execute after the scope. */
+  /** True if the callback returns the name of a `return`, `break` or `continue` to execute after the scope. */
   readonly handsOverExit: boolean;
-  /** Set for a quiet scope: the protection that it states, or else `all-writes`. */
+  /** Set only with `quiet: true`: the `protection` option, or else `all-writes`. */
   readonly protection?: Protection | undefined;
   /** For a scope in a loop: the span of the calls in one iteration. */
   readonly round?: Span | undefined;
 }
 
+/** The calls seen so far, keyed by span. */
 export interface ScopeCalls {
   readonly scopes: Map<string, ScopeCall>;
   /** Calls of `withInbox`. */
@@ -53,6 +55,7 @@ export const scopeCallsOf = modelState<ScopeCalls>(() => ({
   sending: null,
 }));
 
+/** Records a call of the runtime, runs its callback in place, and returns its result. Functions that only wrap a value return that value. */
 export function callScopeFunction(state: InterpreterState, frame: Frame, kind: ScopeFunction, call: Call): Value {
   const span = spanOf(frame.file, call.fact);
   const { scopes, keeping, commits, enlisted, captured } = scopeCallsOf(state);
@@ -79,7 +82,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
         events,
         protection: protectionOf(call.fact.args[0], first),
       };
-      // An outer scope comes before those inside it.
+      // Insert before the callback runs, so that an outer scope precedes nested ones in the map.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
       const result = run(second, []);
       const handsOverExit = scopes.get(spanKey(span))?.handsOverExit === true || namesExit(result);
@@ -150,6 +153,7 @@ function namesExit(result: Value): boolean {
     .some((each) => /^(?:return|break|continue)/.test(textOf(each) ?? ''));
 }
 
+/** Returns the source expressions in the `args` option of a `captureCall`. */
 function writtenArguments({
   fact: {
     args: [, described],
@@ -174,7 +178,7 @@ export function withCapturedArguments(
   return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
 }
 
-/** The interpreter does not evaluate booleans, so `quiet` is read as it is written. */
+/** Returns a quiet scope's protection, else undefined. The interpreter does not evaluate booleans, so `quiet` is read from the source. */
 function protectionOf(written: Expression | undefined, options: Value): Protection | undefined {
   const quiet = written?.kind === 'object' ? written.properties.find(({ name }) => name === 'quiet')?.value : undefined;
   const stated = textOf(fieldOf(options, 'protection'));

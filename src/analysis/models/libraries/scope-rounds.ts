@@ -2,7 +2,7 @@ import { isWithin, type Span } from '../../../core/place.js';
 import type { FileFacts, Step } from '../../../ir/facts.js';
 import { stepsBelow, visitSteps } from '../../../ir/visit.js';
 
-/** Returns the extent of the calls in the innermost loop around a call, in the same function. */
+/** Returns the span from the first to the last call in the innermost loop around `call`. Undefined if its function has no such loop. */
 export function roundAround({ functions }: FileFacts, call: Span): Span | undefined {
   const [fn] = functions
     .filter(({ start, end }) => start <= call.start && call.end <= end)

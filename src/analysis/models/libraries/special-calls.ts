@@ -6,7 +6,7 @@ import { eventOf, pushWrapperPublish } from '../bus/publishes.js';
 import { pushWrapperWrite } from '../orm/writes.js';
 import { callScopeFunction } from './scope-calls.js';
 
-/** Calls a function of the generated outbox code, or a wrapper that the configuration names. */
+/** Evaluates a call of generated outbox code, such as `store(tx, event, { type })`, or of a publisher or writer listed in outboxify.json. */
 export function callSpecial(state: InterpreterState, frame: Frame, special: SpecialFunction, call: Call): Value {
   const at = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
   const [first, second = UNKNOWN, third = UNKNOWN] = call.args;
@@ -31,7 +31,7 @@ export function callSpecial(state: InterpreterState, frame: Frame, special: Spec
       store(second, third);
       return UNKNOWN;
     case 'store-all':
-      if (state.special(frame.file, 'storeAll') !== undefined) return UNKNOWN; // `store` rests on it
+      if (state.special(frame.file, 'storeAll') !== undefined) return UNKNOWN; // called by the generated `store`, which is counted already
       for (const entry of second.kind === 'array' && second.items.length > 0 ? second.items : [UNKNOWN])
         store(fieldOf(entry, 'event'), entry);
       return UNKNOWN;

@@ -25,12 +25,12 @@ export function streamMethods(module: string, [options]: readonly Value[]): Read
   return new Map([...options.fields].filter(([name]) => WORK.includes(name)).map(([name, fn]) => [`_${name}`, fn]));
 }
 
-/** Whether a function of a package, `module:name`, pipes the streams that it is given into each other. */
+/** Whether a library function, `module:name`, pipes its stream arguments into each other. */
 export function isPipeline(name: string): boolean {
   return PIPELINES.test(name);
 }
 
-/** Runs the streams of the project among the arguments, and the functions between them: `pipeline(rows, new Importer(), done)`. */
+/** Runs the project's stream methods and the plain functions among the arguments: `pipeline(rows, new Importer(), done)`. */
 export function runStreams(state: InterpreterState, frame: Frame, call: Call): void {
   for (const stream of allAlternatives(call.args)) {
     const work =
@@ -65,6 +65,7 @@ export function followStream(state: InterpreterState, frame: Frame, call: Call):
   return true;
 }
 
+/** Whether a stream comes from one of the `SOURCES`, following local variables and chained calls. */
 function isOpenedIn(frame: Frame, stream: Expression | null, depth = 0): boolean {
   if (stream === null || depth > FARTHEST) return false;
   if (stream.kind === 'name') return isOpenedIn(frame, definitionOf(frame.scope, stream.name), depth + 1);

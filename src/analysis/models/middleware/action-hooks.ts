@@ -6,11 +6,11 @@ import { functionKey, spanOf } from '../../symbols/keys.js';
 import { ormHooks } from '../orm/hooks.js';
 import { noteHooked } from './hooked-handlers.js';
 
-/** A service whose actions may have hooks. */
+/** A Moleculer service whose actions may have hooks. `target` is its name. */
 interface Service {
   readonly matcher: ServiceMatcher;
   readonly target: string | null;
-  /** The object that it is made of. */
+  /** The object literal that defines the service. */
   readonly object: Value;
   /** Its methods and actions, with those of its mixins. */
   readonly own: ReadonlyMap<string, Value>;
@@ -19,7 +19,7 @@ interface Service {
 /** The wildcard that applies a hook to every action. */
 const ALL = '*';
 
-/** Notes the hooks of the actions of a service: `hooks: { after: { 'create|update': ['announce'] } }`, and those that an action has itself. */
+/** Records the hooks of each action, from the service's `hooks: { after: { 'create|update': ['announce'] } }` and the action's own `hooks`. */
 export function noteActionHooks(state: InterpreterState, service: Service): void {
   const {
     matcher: {
@@ -44,6 +44,7 @@ export function noteActionHooks(state: InterpreterState, service: Service): void
   }
 }
 
+/** Attaches one hook to one action. `isBehind`: it is an `after` hook. `isGeneral`: it is registered for `*`. */
 function noteHook(
   state: InterpreterState,
   { matcher, target }: Service,
@@ -82,7 +83,7 @@ function fieldsAt(value: Value | undefined, [name, ...rest]: readonly string[]):
   return name === undefined ? value.fields : fieldsAt(value.fields.get(name), rest);
 }
 
-/** A hook is a function, the name of a method, or a list of these. */
+/** Returns the functions of a hook entry, which is a function, a method name, or a list of these. */
 function functionsIn(hooks: Value, methods: ReadonlyMap<string, Value>): readonly FunctionValue[] {
   return (hooks.kind === 'array' ? hooks.items : [hooks])
     .map((each) => (each.kind === 'string' ? methods.get(each.value) : each))

@@ -1,3 +1,4 @@
+/** Links a route that writes and sets `res.locals.event` to a middleware that publishes that value after the route. */
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { union, type Value } from '../../domain/values.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
@@ -46,6 +47,7 @@ export function isErrorMiddleware({ program }: InterpreterState, { routing, valu
 /** Runs a route twice: first to collect what it sets on the request, then with the middlewares inserted at each assignment. */
 function followRoute(state: InterpreterState, { value, given }: Layer, covering: readonly Covering[]): Followed[] {
   const run = (visit: Visit): readonly Node[] => runAlone(state, value, toArguments(state, given, visit));
+  // Every value that the route sets, by slot (a property of a request object).
   const all = new Map<string, Value>();
   let goesOn = false;
   const own = run({
@@ -55,7 +57,7 @@ function followRoute(state: InterpreterState, { value, given }: Layer, covering:
     onLeft: (_, left) => all.set(left.slot, union(all.get(left.slot) ?? left.value, left.value)),
   });
   if (all.size === 0 || !hasKind(kindsIn(own), 'write')) return [];
-  // A publish may depend on several slots, such as a topic and a message: it is shown at the first.
+  // A publish may depend on several slots, such as a topic and a message: report it at the first assignment only. Maps call paths to slots.
   const slots = new Map<string, string>();
   const onLeft = (frame: Frame, { slot, value: left, ...at }: Left): void => {
     for (const each of covering.filter(({ isLater }) => goesOn || !isLater)) {
@@ -75,6 +77,7 @@ function followRoute(state: InterpreterState, { value, given }: Layer, covering:
   return slots.size === 0 ? [] : [{ value, nodes }];
 }
 
+/** Returns the request state for running a middleware. `left`, the values that the route set, becomes visible once the route has run. */
 function toVisit(
   {
     layer: {
@@ -84,6 +87,7 @@ function toVisit(
   }: Covering,
   left: ReadonlyMap<string, Value>,
 ): Visit {
+  // `behind` says which part of a middleware runs after the route: all of it, the code after `next()`, or listeners of these events.
   if (isLater || behind === 'all') return { left, isBehind: true };
   const visit: Visit =
     behind === 'next'

@@ -12,14 +12,15 @@ import { keepBest, middlewareState } from './middlewares.js';
 /** A listener for the jobs of a queue that have succeeded. */
 export interface Completion extends HandlerHook {
   readonly bus: string;
-  /** Null: its name is not known. */
+  /** The queue's name, or null if unknown. */
   readonly queue: string | null;
 }
 
 const LISTENS = new Set(['on', 'once', 'addListener']);
+/** A completion listener runs after the processor, and receives `(job, result)`. */
 const BEHIND_JOB = { isBehind: true, given: (result: Value): readonly Value[] => [UNKNOWN, result] };
 
-/** Notes a call that listens for jobs which have succeeded: `worker.on('completed', tell)`. */
+/** Records a listener for successful jobs: `worker.on('completed', notify)`. */
 export function noteCompletion(
   state: InterpreterState,
   frame: Frame,

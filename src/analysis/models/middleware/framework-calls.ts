@@ -1,3 +1,4 @@
+/** Models a framework's calls of middlewares and hooks, so that a handler's write can be paired with their publishes. */
 import type { FunctionRef } from '../../../core/finding.js';
 import {
   childrenOf,
@@ -16,7 +17,7 @@ import { summarizeFunction } from '../../interpreter/summaries.js';
 import { spanKey } from '../../symbols/keys.js';
 import type { At } from './middlewares.js';
 
-/** The effects of a handler, including those of its middlewares and hooks. */
+/** A handler and its effects, including those of its middlewares and hooks. */
 export interface Followed {
   readonly value: FunctionValue;
   readonly nodes: readonly Node[];
@@ -28,11 +29,12 @@ export interface Telling {
   readonly ways: ReadonlyMap<string, PublishEffect>;
 }
 
-/** Marks a value that the handler set, so that it is recognised as a message. */
+/** An event id that tags the value that the handler set. A publish with this `event` has that value as its message. */
 const LEFT = 'left by the handler';
 /** Maximum number of publishes examined per middleware. */
 const MOST_WAYS = 200;
 
+/** The call nodes built by `toFrameworkCall`. `isBehind`: the middleware runs after the handler. */
 const tellings = new WeakMap<CallNode, Telling & { readonly isBehind: boolean }>();
 
 /** Returns the effects of a function that a framework calls with these arguments. */
@@ -45,7 +47,7 @@ export function runGiven(state: InterpreterState, value: FunctionValue, args: re
   }).nodes;
 }
 
-/** Like `runGiven`, but as a separate entry point. */
+/** Like `runGiven`, but with a fresh step budget. Returns no effects if the analysis fails. */
 export function runAlone(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
   return guarded(state, value.file, () => runGiven(state, value, args), []);
 }
@@ -68,7 +70,10 @@ export function indexPublishes(body: readonly Node[]): Telling {
   return { body, ways };
 }
 
-/** Returns the publishes that depend on a value set by the handler: it is their message, or without it they are skipped or go elsewhere. This excludes an access log. */
+/**
+ * Runs a middleware with and without a value that the handler set (`res.locals.event`). Returns the publishes that send the
+ * value, need it to run, or change destination with it. Unconditional ones, such as an access log, are dropped.
+ */
 export function findDependentPublishes(left: Value, run: (left: Value) => readonly Node[]): Telling {
   const without = indexPublishes(run(NOTHING)).ways;
   const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
@@ -83,7 +88,7 @@ export function findDependentPublishes(left: Value, run: (left: Value) => readon
   };
 }
 
-/** Builds the node for a framework's call of a middleware, located at the code that causes it. */
+/** Builds the node for a framework's call of a middleware, at `span`: the route's assignment, or the hook's registration. */
 export function toFrameworkCall(
   state: InterpreterState,
   { file, id }: FunctionValue,
@@ -108,7 +113,7 @@ export function toFrameworkCall(
   return { kind: 'inline', body: [call] };
 }
 
-/** Returns the pairs of a handler's write and a middleware's publish. A middleware that runs after the handler sees its writes committed, wherever the call is shown. */
+/** Keeps only the pairs of a handler's write and a middleware's publish. */
 export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pair[]): Pair[] {
   return pairs.flatMap((pair): Pair[] => {
     const {
@@ -122,6 +127,7 @@ export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pa
     const way = [...stack.slice(at + 1), effect].map(({ span }) => `${spanKey(span)}>`).join('');
     if (![...telling.ways.keys()].some((each) => way.startsWith(each))) return [];
     if (!telling.isBehind || order === 'committed' || !write.effect.awaited) return [pair];
+    // The middleware runs after the handler's commit, even if its call node sits at an assignment inside the transaction.
     const commit = write.transaction === null ? null : findCommit(nodes, write.transaction);
     return [commit === undefined ? pair : { ...pair, order: 'committed', commit }];
   });

@@ -1,3 +1,4 @@
+/** Combines a handler's effects with those of the hooks that a framework runs around it, such as `middy(place).after(notify)`. */
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../../domain/values.js';
 import { closureKey } from '../../interpreter/closures.js';
@@ -16,10 +17,11 @@ import { keepBest, middlewareState, type At } from './middlewares.js';
 /** A function that a framework runs before a handler or after it succeeds, and where it is registered. */
 export interface HandlerHook extends At {
   readonly value: FunctionValue;
+  /** True if the hook runs after the handler. */
   readonly isBehind: boolean;
-  /** What it is called with, given the result of the handler. */
+  /** Returns the hook's arguments for a result of the handler. */
   readonly given: (result: Value) => readonly Value[];
-  /** Whether it applies to all handlers, if its registration says so. */
+  /** True if the hook is registered for all handlers. If undefined, the function `isGeneral` infers it. */
   readonly isGeneral?: boolean;
 }
 
@@ -28,10 +30,11 @@ export interface Hooked extends HandlerHook {
   readonly handler: FunctionValue;
 }
 
+/** The result of interpreting a hook and its handler. `telling` has the hook's effects. */
 interface Ran {
   readonly hook: Hooked;
   readonly telling: Telling;
-  /** Equal for hooks that publish the same. */
+  /** The call paths and destinations of the hook's publishes, for comparing hooks. */
   readonly says: string;
   /** The handler's effects. */
   readonly nodes: readonly Node[];
@@ -59,7 +62,7 @@ export function followHooks(state: InterpreterState): Followed[] {
       : ran.telling;
     if (telling.ways.size === 0) return [];
     const caller = functionRef(state, handler.file, state.program.functionFact(handler.file, handler.id));
-    // Reports show the first call of a finding among the lines of its handler's file.
+    // Reports quote a finding's first call from the handler's file, so a hook registered elsewhere is located at the handler.
     const at = span.file === caller.file ? { span, line } : { span: caller.span, line: caller.line };
     const call = toFrameworkCall(state, value, { ...at, ...telling, caller, isBehind });
     return [{ value: handler, nodes: isBehind ? [{ kind: 'inline', body: nodes }, call] : [call, ...nodes] }];
@@ -85,7 +88,7 @@ function writes({ nodes }: Ran): boolean {
   return hasKind(kindsIn(nodes), 'write');
 }
 
-/** Whether a hook is general: it publishes the same for several handlers of one registration, or for a handler that does not write. */
+/** Whether a hook is general, like an access log: it publishes the same for several handlers of one registration, or for a handler that does not write. */
 function isGeneral({ hook, says }: Ran, all: readonly Ran[]): boolean {
   const isOther = ({ handler }: Hooked): boolean => closureKey(handler) !== closureKey(hook.handler);
   return (

@@ -10,6 +10,7 @@ import type { Visit } from './visits.js';
 /** The routes, middlewares and hooks found so far. */
 export interface Middlewares {
   readonly routes: Map<string, Layer>;
+  /** Middlewares: `app.use(audit)`. */
   readonly used: Map<string, Layer>;
   /** Where each router is mounted. */
   readonly mounts: Map<string, Map<string, Mount>>;
@@ -17,7 +18,7 @@ export interface Middlewares {
   readonly shared: Set<string>;
   readonly hooked: Map<string, Hooked>;
   readonly completions: Map<string, Completion>;
-  /** Requests that are being followed, by the token that their objects carry. */
+  /** Simulated requests, by the `token` on their `req` and `res` values. */
   readonly visits: Map<string, Visit>;
 }
 

@@ -1,3 +1,4 @@
+/** Records routes, middlewares and nested routers, to tell which middlewares apply to a route and in what order. */
 import type { Routing } from '../../../adapters/wiring.js';
 import type { Span } from '../../../core/place.js';
 import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../../domain/values.js';
@@ -11,24 +12,25 @@ import { keepBest, middlewareState } from './middlewares.js';
 
 /** Where something is added to an application or a router. */
 export interface Mount {
+  /** The router's id: its allocation site or, if that is unknown, the same as `within`. */
   readonly router: string;
   /** Path segments. `${}` stands for any number of unknown ones. */
   readonly path: readonly string[];
   readonly span: Span;
-  /** The function that adds it: within one, the order is known. */
+  /** The key of the registering function, or the file at top level. Only registrations that share it have a known order. */
   readonly within: string;
 }
 
-/** The function of a route, or a middleware. */
+/** A registered route handler or middleware. `routing` is the adapter's description of the framework. */
 export interface Layer extends Mount {
   readonly value: FunctionValue;
   readonly routing: Routing;
-  /** What the framework calls it with. */
+  /** The arguments that the framework passes, such as `req` and `res`. */
   readonly given: readonly Value[];
 }
 
 const UNKNOWN_SEGMENTS = '${}';
-/** Routers that lie deeper within each other are not followed. */
+/** Maximum nesting depth of routers. */
 const DEEPEST = 6;
 
 /** Records what a call adds to an application or router. Returns the router that it creates, or null. */
@@ -48,6 +50,7 @@ export function noteRouting(
   const key = `${mount.router}@${spanKey(mount.span)}/${mount.path.join('/')}`;
   const addBelow = (router: string): unknown =>
     middlewares.mounts.set(router, (middlewares.mounts.get(router) ?? new Map<string, Mount>()).set(key, mount));
+  // `router.route('/orders')` returns a sub-router for that path.
   if (routing.branches?.includes(method) === true) {
     addBelow(key);
     return { ...receiver, madeAt: key };
@@ -89,13 +92,14 @@ function noteOwnHooks(state: InterpreterState, { args }: Call, { events = [] }: 
   }
 }
 
-/** Notes a plug-in that a package wraps so that it shares the application of whoever registers it. */
+/** Records a plug-in wrapped as `fp(plugIn)`, whose hooks apply to the router that registers it. */
 export function noteSharedPlugIn(state: InterpreterState, module: string, { file, id }: FunctionValue): void {
   const middlewares = middlewareState(state);
   const { catalog } = state;
   if (catalog.plugIns.some(({ wrappers }) => wrappers.includes(module))) middlewares.shared.add(functionKey(file, id));
 }
 
+/** Returns the possible handlers in an argument: an array's items, an object's `handler`, or the argument itself. */
 function partsOf(value: Value): readonly Value[] {
   return value.kind === 'array'
     ? value.items
@@ -109,7 +113,7 @@ function pathOf({ args }: Call): readonly string[] {
   return args.length > 1 && first?.kind !== 'function' && first?.kind !== 'external' ? [UNKNOWN_SEGMENTS] : [];
 }
 
-/** Returns whether a middleware was added before or after a route, or null if it does not apply to the route. */
+/** Returns whether a middleware was added before or after (`behind`) a route, or null if it does not apply to the route. */
 export function findOrder(state: InterpreterState, middleware: Layer, route: Layer): 'before' | 'behind' | null {
   if (middleware.routing !== route.routing) return null;
   const routers = routersOf(state, middleware.router, 0);
@@ -125,7 +129,7 @@ export function findOrder(state: InterpreterState, middleware: Layer, route: Lay
     : 'before';
 }
 
-/** A router, and those that share its hooks. Null: a loader registers it, for the whole application. */
+/** Returns the routers that a router's hooks apply to: itself or, for `fp(plugIn)`, its parents. A null item means the whole application (autoloaded). */
 function routersOf(state: InterpreterState, router: string, depth: number): readonly (string | null)[] {
   if (!middlewareState(state).shared.has(router) || depth > DEEPEST) return [router];
   const above = middlewareState(state).mounts.get(router);
@@ -148,6 +152,7 @@ function waysTo(state: InterpreterState, mount: Mount, depth: number): readonly 
   ];
 }
 
+/** Whether a middleware's path may match a route's: `/orders` covers `/orders/:id`, unless the framework matches exactly. */
 function covers({ path: prefix, routing }: Layer, path: readonly string[]): boolean {
   for (const [index, segment] of prefix.entries()) {
     const other = path[index];

@@ -1,3 +1,4 @@
+/** Simulates one request (a "visit"), so that a middleware can read the values that the route set on `req` or `res`. */
 import type { Range } from '../../../ir/facts.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import { textOf } from '../../interpreter/arguments.js';
@@ -8,26 +9,26 @@ import { lineAt, type Frame, type InterpreterState } from '../../interpreter/sta
 import { spanOf } from '../../symbols/keys.js';
 import { middlewareState, type At } from './middlewares.js';
 
-/** What a route puts on the request: `res.locals.event = …`. */
+/** A route's assignment to a request object: `res.locals.event = …`. */
 export interface Left extends At {
-  /** The type that it is put on, and its name. */
+  /** The object's type and the property's name, as `type.name`. */
   readonly slot: string;
   readonly value: Value;
 }
 
 /** One run of a route or a middleware, with a request of its own. */
 export interface Visit {
-  /** What the route has left, by slot. */
+  /** The values that the route set, by slot. */
   readonly left?: ReadonlyMap<string, Value>;
   /** The route has finished, so `left` is visible. */
   isBehind?: boolean;
-  /** Events of the response whose listeners run behind the route. */
+  /** Response events, such as `finish`, whose listeners run after the route. */
   readonly ends?: readonly string[];
   readonly onNext?: () => void;
   readonly onLeft?: (frame: Frame, left: Left) => void;
 }
 
-/** Stands for `next` among the methods of a request. */
+/** `next` is modelled as a method of the request with this name, so that its calls reach `callInVisit`. */
 const NEXT = '(next)';
 
 /** Returns the request objects and `next`. A unique token on the objects keeps memoized runs apart. */
@@ -101,6 +102,7 @@ export function callInVisit(
     visit.isBehind = false;
     return receiver;
   }
+  // Setters and getters such as `c.set('event', value)` and `c.get('event')` count as property accesses.
   if (shape?.puts?.[method] !== undefined)
     recordRequestProperty(state, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
   return shape?.finds?.includes(method) === true ? (findRequestProperty(state, receiver, name) ?? null) : null;

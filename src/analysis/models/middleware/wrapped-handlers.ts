@@ -14,7 +14,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 import { noteHooked, type HandlerHook } from './hooked-handlers.js';
 
-/** The property under which a wrapper stores its handler. */
+/** The key of the handler in a wrapper's `extra`, its map of members. No real member has this name. */
 const HANDLER = '(handler)';
 
 /** The hooks added to a wrapper so far, keyed by its map of members. */
@@ -26,7 +26,7 @@ export function toWrapped(state: InterpreterState, made: ExternalValue, handler:
   return { ...made, extra: new Map([[HANDLER, handler]]) };
 }
 
-/** Calls a wrapped handler, or gives it hooks or the function to wrap. */
+/** Evaluates a call on a wrapper: `wrapper(event)` (method '') runs the handler; `.use({ after })` and `.handler(fn)` return an updated wrapper. */
 export function callWrapped(
   state: InterpreterState,
   frame: Frame,
@@ -65,6 +65,7 @@ export function callWrapped(
   return { ...receiver, extra };
 }
 
+/** Returns the functions that a value may be, including those inside an unknown library wrapper (`runs`). */
 function functionsIn(value: Value = UNKNOWN): readonly FunctionValue[] {
   return alternatives(value).flatMap((each) =>
     each.kind === 'function' ? [each] : each.kind === 'unknown' ? (each.runs ?? []) : [],

@@ -1,3 +1,4 @@
+/** Models Prisma's `$transaction([…])`. Its writes are lazy: they run in the batch, not where the code creates them. */
 import { isWithin, type Span } from '../../../core/place.js';
 import type { Step } from '../../../ir/facts.js';
 import { visitSteps } from '../../../ir/visit.js';
@@ -27,7 +28,7 @@ export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
         : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(isOfBatch));
     const isPrepared = (node: Node): boolean => {
       if (node.kind !== 'call') return writes.has(node);
-      // One helper may make a write for the list, and another one that is waited for by itself.
+      // The same helper may also be called outside the batch: skip a call whose result is awaited, returned or dropped.
       if (node.result !== undefined || awaited.some((span) => isWithin(node.span, span))) return false;
       const kinds = kindsIn([node]);
       return hasKind(kinds, 'write') && !hasKind(kinds, 'publish') && !hasKind(kinds, 'transaction') && isOfBatch(node);

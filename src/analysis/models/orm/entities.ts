@@ -6,7 +6,7 @@ import type { ClassRef } from '../../symbols/program.js';
 import { isCalledOutbox } from '../bus/relays.js';
 import { isNewEvent } from './stored-events.js';
 
-/** Returns the receiver's entity if its class has methods or is an active record. Plain data entities are unknown. */
+/** Returns the entity that a repository or model yields, as in `orders.findOne(…)`. Unknown unless it has methods or is an active record. */
 export function entityValue(
   state: InterpreterState,
   frame: Frame,
@@ -38,7 +38,7 @@ export function asNewRow<Made extends Value>({ program }: InterpreterState, made
   return isCalledOutbox(table ?? '') ? { ...made, isNew: true } : made;
 }
 
-/** Returns the entity from `create(…)`. If its class is unknown, as in a base repository, it may be an active record. For a new event, returns the argument. */
+/** Returns the entity from `create(…)`. If its class is unknown, as in a base repository, it may be an active record. For a plain row with an event's columns, returns the argument. */
 export function createdValue(state: InterpreterState, frame: Frame, receiver: ExternalValue, given: Value): Value {
   const entity = asNewRow(state, entityValue(state, frame, receiver, undefined));
   if (entity.kind === 'unknown' && receiver.target !== null && isNewEvent(receiver.target, [given])) return given;

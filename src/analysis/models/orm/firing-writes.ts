@@ -15,10 +15,10 @@ interface SeenWrite {
   readonly enclosure: Enclosure;
 }
 
-/** The writes that the walks have met, once for each call site, entity and enclosure. */
+/** The writes found so far in the entry points' effects, once for each call site, entity and enclosure. */
 export type SeenWrites = Map<string, SeenWrite>;
 
-/** Adds the writes of one walk. */
+/** Adds the writes found in one entry point's effects. */
 export function recordWrites(seen: SeenWrites, writes: readonly Occurrence<WriteEffect>[]): void {
   for (const write of writes) {
     const [{ effect }, enclosure] = [write, enclosureOf(write)];
@@ -35,13 +35,14 @@ function enclosureOf({ effect, transaction }: Occurrence<WriteEffect>): Enclosur
 /** Whether an unseen caller passes the write a transaction. Passing a connection or manager does not imply one. */
 function namesTransaction(write: WriteEffect): boolean {
   const { transaction: ref } = write;
+  // A handle that is known only by its declared type, such as a parameter `trx: Transaction`.
   const isDeclaredHandle = ref.kind === 'runner' && ref.orAmbient !== true && isOnlyDeclared(ref);
   return write.isHandedIn && (isDeclaredHandle || 'handleParameter' in write);
 }
 
 /**
- * Whether a hook runs inside a transaction. If its writes differ, both kinds of finding are true and one is chosen: inside if the
- * ORM usually opens a transaction and some write has one, otherwise as most writes are.
+ * Whether a hook runs inside a transaction. If only some of the writes that fire it are in one, returns true if the
+ * ORM opens a transaction for the hook's usual operation, and otherwise follows the majority of the writes.
  */
 export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hook: Hook): boolean {
   const implicit = implicitTransactionOperations(state, hook.matcher);
@@ -56,7 +57,7 @@ export function runsInTransaction(state: InterpreterState, seen: SeenWrites, hoo
   return isUsuallyInside ? inside > 0 || writes.length === 0 : inside > writes.length - inside;
 }
 
-/** Returns the writes that fire a hook: matched by entity and operation, else by operation (entity unknown), else by entity. */
+/** Returns the writes that fire a hook: matched by entity and operation, else by operation (entity unknown), else, unless `isExact`, by entity. */
 function firingWrites(all: readonly SeenWrite[], { matcher, entities }: Hook, isExact: boolean): readonly SeenWrite[] {
   const ofOrm = all.filter(({ effect }) => effect.orm === matcher.orm);
   const isOfEntity = ({ effect }: SeenWrite): boolean =>

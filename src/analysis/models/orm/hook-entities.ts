@@ -1,3 +1,4 @@
+/** Finds the names of the entities whose writes fire an ORM hook. An empty list means any entity. */
 import { allSteps } from '../../../ir/visit.js';
 import type { ExternalValue } from '../../domain/values.js';
 import { methodOf } from '../../interpreter/members.js';
@@ -5,12 +6,12 @@ import { modelsOf } from '../../interpreter/model-methods.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { ClassRef } from '../../symbols/program.js';
 
-/** An entity class and its subclasses, which inherit its hooks. */
+/** Returns the names of an entity class and its subclasses, which inherit its hooks. */
 export function entitiesOfClass({ program }: InterpreterState, ref: ClassRef): readonly string[] {
   return program.concreteClasses({ kind: 'class', ...ref }).flatMap((cls) => program.classFact(cls).name ?? []);
 }
 
-/** The entities that a method of a subscriber returns: `listenTo() { return Order; }`. */
+/** Returns the entities named by a subscriber's method: `listenTo() { return Order; }`. */
 export function entitiesOfSubscriber(
   state: InterpreterState,
   ref: ClassRef,
@@ -29,7 +30,7 @@ export function entitiesOfSubscriber(
     });
 }
 
-/** The entities of the models and schemas that a hook was registered on. */
+/** Returns the entities of the models and schemas that a hook is registered on. `heir` is a project class that extends a library's model. */
 export function entitiesOfOwners(
   state: InterpreterState,
   owners: readonly (ExternalValue | string | null)[],

@@ -1,3 +1,4 @@
+/** Recognises by name the hooks of ORMs that no adapter describes. */
 import { oncePerObject } from '../../../core/memo.js';
 import type { FunctionFact } from '../../../ir/facts.js';
 import { visitFile } from '../../../ir/visit.js';

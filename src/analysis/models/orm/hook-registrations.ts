@@ -27,12 +27,13 @@ export function noteHooks(
   call: HookingCall,
   target: string | null,
 ): boolean {
+  // `given` says where the call has its hooks: in callback arguments, or in an object keyed by event name.
   const { given } = matcher;
   const row =
     matcher.row === undefined || call.on === undefined
       ? null
       : rowOf(state, externalOf(matcher.row.yields, { target, extra: call.on.extra, isRow: true }), call.on);
-  // `sequelize.define('Order', …)` names its model; in `sequelize.addHook('afterSave', …)` the text is the event.
+  // `sequelize.define('Order', …)` names its model; in `sequelize.addHook('afterSave', …)` the string is the event.
   const owner =
     call.on === undefined || ('object' in given && call.on.target === null && call.on.heir === undefined)
       ? target
@@ -65,6 +66,7 @@ interface HookSource {
   readonly owner: GivenHook['owners'][number];
 }
 
+/** Records the hooks in `{ afterSave: fn }` or, with `isByEntity`, in `{ order: { create: fn } }`. A key such as `$allModels` means any entity. */
 function noteObject(source: HookSource, object: Value, target: string | null, isByEntity: boolean): void {
   for (const [name, value] of fieldsOf(object)) {
     const entity = name.startsWith('$') ? null : name;
@@ -73,6 +75,7 @@ function noteObject(source: HookSource, object: Value, target: string | null, is
   }
 }
 
+/** Records the functions in `given` as hooks of an event (null: unknown name). If no write fires the event, they are only marked as escaped. */
 function noteHook(
   { state, file, matcher, at, row, owner }: HookSource,
   event: string | null,
@@ -89,6 +92,7 @@ function noteHook(
       handOver(state, [value]);
       continue;
     }
+    // `through` is set if the hook runs the write itself, as in `({ args, query }) => query(args)`. `preset` holds the hook's arguments.
     const { through } = matcher;
     const preset =
       through === undefined ? (isOfRow && matcher.row?.isGiven === true ? [row] : null) : presetOf(through, target);
@@ -118,7 +122,7 @@ function addHook(state: InterpreterState, added: GivenHook): void {
   const key = functionKey(added.value.file, added.value.id);
   const known = hooks.get(key) ?? added;
   const isModelled = ({ matcher }: GivenHook): boolean => matcher.isInside !== 'unknown';
-  // A plug-in analysed as an entry point has no options, so prefer the registration that knows more names.
+  // A plug-in analysed as an entry point has no options, so prefer the closure with more known variables.
   const isBetter =
     isModelled(known) === isModelled(added) ? knownNames(known.value) <= knownNames(added.value) : isModelled(added);
   const kept = isBetter ? added : known;
@@ -142,7 +146,7 @@ function fieldsOf(value: Value): Iterable<readonly [string, Value]> {
   return value.kind === 'object' ? value.fields : [];
 }
 
-/** Returns the event names in a string or list. If some are write events, returns only those, reversed so that the first names the hook. */
+/** Returns the event names in a string or list. If some are write events, returns only those, reversed: the last one registered names the hook. */
 function textsOf(value: Value, { events }: HookCall): readonly (string | null)[] {
   const texts = alternatives(value)
     .flatMap((one) => (one.kind === 'array' ? one.items : [one]))

@@ -13,8 +13,9 @@ import { findHookName } from './hook-names.js';
 
 /** A function that an ORM calls around a write, and where it is registered. */
 export interface Hook {
+  /** The adapter's description of the event. `isInside`: the hook runs before the commit; `as-written` if that depends on the write. */
   readonly matcher: HookEvent & { readonly orm: string };
-  /** The hook itself runs the write. */
+  /** True if the hook runs the write itself, as in `({ args, query }) => query(args)`. */
   readonly runsWrite?: boolean;
   readonly file: string;
   readonly at: { readonly start: number; readonly end: number; readonly line: number };
@@ -83,7 +84,7 @@ export function withHookedWrite(
     : [write, ...nodes];
 }
 
-/** Stands for the write that may fire a hook whose order relative to the commit is not known. */
+/** Returns a possible write (a "doubt") for a hook whose order relative to the commit is not known. */
 function unmodelledHook(name: string, file: string, at: Hook['at']): DoubtEffect {
   return {
     kind: 'doubt',

@@ -1,3 +1,4 @@
+/** An implicit transaction is one that the ORM opens by itself around a write and its hooks. */
 import type { HookEvent, WriteMatcher } from '../../../adapters/adapter.js';
 import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Expression } from '../../../ir/facts.js';
@@ -6,7 +7,7 @@ import type { Call } from '../../interpreter/calls.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { Program } from '../../symbols/program.js';
 
-/** Whether a call turns the implicit transaction on or off; undefined if it does not say. */
+/** Whether a call turns the implicit transaction on or off, as `save(order, { transaction: false })` does. Undefined if it does not say. */
 export function implicitTransactionOf({ implicitTransactionBy: by }: WriteMatcher, call: Call): boolean | undefined {
   if (by === undefined) return undefined;
   if ('option' in by) return flagIn(call.fact.args.at(-1), by.option);
@@ -26,6 +27,7 @@ export function implicitTransactionOperations(
   return isOn ? implicitTransaction.of : [];
 }
 
+/** Looks up the first boolean that any object literal in the project gives an option. Null if there is none. */
 const settingsOf = oncePerObject((program: Program) =>
   oncePerText((option): boolean | null => {
     let setting: boolean | null = null;

@@ -10,7 +10,7 @@ import { ambientScope } from './propagation.js';
 import { continueQuery } from './queries.js';
 import { withFinalFlush } from './unit-of-work.js';
 
-/** Query builders, new rows, and the transactions that span a whole function. */
+/** Models query builders, new outbox rows, batches, and transaction decorators such as `@Transactional()`. */
 export const ormModel: Model = {
   call: (state, frame, target, call) =>
     target.kind === 'query' ? continueQuery(state, frame, target.query, call) : null,

@@ -3,7 +3,7 @@ import { alternatives, type Value } from '../../domain/values.js';
 
 type Scope = Extract<Node, { kind: 'scope' }>;
 
-/** Non-default propagation modes, by the names that both libraries take from Spring: `NOT_SUPPORTED`, `NotSupported`. */
+/** Non-default propagation modes, by their Spring names (`NOT_SUPPORTED`, `NotSupported`), lowercased and without `_`. */
 const propagations: Readonly<Record<string, 'joins' | 'none' | 'own'>> = {
   supports: 'joins',
   notsupported: 'none',
@@ -11,7 +11,7 @@ const propagations: Readonly<Record<string, 'joins' | 'none' | 'own'>> = {
   requiresnew: 'own',
 };
 
-/** Applies the `propagation` argument: returns the body in a transaction, unwrapped, or outside any transaction. */
+/** Applies `@Transactional({ propagation })` to a transaction node: returns the node, its bare body, or its body outside any transaction. */
 export function ambientScope(scope: Scope, args: readonly Value[]): readonly Node[] {
   const told = args
     .flatMap(alternatives)

@@ -19,10 +19,12 @@ export function returnedQueryBuilder(
   return isQuery(state, value) ? value : null;
 }
 
-/** Evaluates a call on a builder that holds a write. Returns the same query, in the transaction that the call passes, if any. */
+/** Evaluates a later call in a write's chain, `insert(…).transacting(trx)`. Returns the same query, in the transaction that the call passes, if any. */
 export function continueQuery(state: InterpreterState, frame: Frame, query: WrittenQuery, call: Call): Value {
   const shape = state.catalog.type(`${query.of.module}:${query.of.type}`);
+  // `runs` lists the methods that execute the query synchronously, so that it needs no `await`.
   const isAtOnce = shape?.runs?.includes(call.method ?? '') === true;
+  // `.prepare()` removes the write from the frame. Each later call on the prepared statement adds it at that call.
   if (shape?.preparedBy === call.method) return { ...query, write: notDone(frame, query.write), isPrepared: true };
   if (query.isPrepared === true) {
     const here = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };

@@ -7,6 +7,7 @@ import { MODULE } from '../../symbols/keys.js';
 export function transactionOfValue(state: InterpreterState, value: ExternalValue): TransactionRef {
   if (value.transaction.kind !== 'none' || state.catalog.type(`${value.module}:${value.type}`)?.isShared !== true)
     return value.transaction;
+  // The empty span marks a transaction whose opening is not seen. There is one per package, so all its shared values have the same.
   const site = { style: 'query-runner' as const, span: { file: value.module, start: 0, end: 0 }, function: MODULE };
   return { kind: 'runner', transaction: transactionAt(state, site, null), orAmbient: true };
 }

@@ -11,7 +11,7 @@ import {
 import { STATUS_COLUMN } from '../../heuristics/outboxes.js';
 import type { Call } from '../../interpreter/calls.js';
 
-/** Classifies a write by its columns: a last-seen update, housekeeping, or an update that sets no status. */
+/** Classifies a write by its columns: a last-seen update (`isSighting`), housekeeping (`isUpkeep`), or no status set (`marksNothing`). */
 export function changeOf(
   call: Call,
   sql: string | null,
@@ -25,7 +25,7 @@ export function changeOf(
   };
 }
 
-/** The columns that a call sets, or its SQL where that is an `UPDATE`. */
+/** Returns the columns in the `SET` clause of an `UPDATE` or, without SQL, the keys of the last object argument or of its `data`, `$set` or `$inc`. */
 function columnsSet({ args }: Call, sql: string | null): readonly string[] {
   if (sql !== null)
     return [

@@ -60,7 +60,7 @@ function hasEventColumns(table: string, names: readonly string[]): boolean {
   return names.some((name) => kind.test(name)) && names.some((name) => body.test(name));
 }
 
-/** Whether the arguments construct an event row, which is an insert whatever the method's name. A relay saves rows that it has read. */
+/** Whether the arguments construct an event row, which is an insert whatever the method's name. By contrast, a relay saves rows that it has read. */
 export function isNewEvent(table: string, values: readonly Value[]): boolean {
   return values
     .flatMap(alternatives)

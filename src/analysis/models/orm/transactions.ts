@@ -38,24 +38,28 @@ export function callTransaction(
   const functions = call.args.flatMap(alternatives).filter((arg): arg is FunctionValue => arg.kind === 'function');
   // In `executionPromise.then(notify, ignore)`, the second callback runs only if there was no commit.
   const callback = matcher.style === 'after-commit' ? functions[0] : functions.at(-1);
+  // `call.batch` holds the effects of evaluating the arguments. Without a callback, they run inside the transaction: `$transaction([…])`.
   if (call.batch !== undefined && callback !== undefined) frame.nodes.push(...call.batch);
   const run = (values: readonly Value[]): Value =>
     callback === undefined ? UNKNOWN : runInPlace(state, frame, callback, call, values);
+  // `db.transaction(fn)` returns a function that runs `fn` in a transaction.
   if (matcher.style === 'wrapper')
     return callback === undefined
       ? UNKNOWN
       : { ...callback, within: transactionAt(state, { style: 'ambient', span, function: frame.home.name }, null) };
   if (matcher.style === 'after-commit') {
     if (matcher.event !== undefined && textOf(call, [0]) !== matcher.event) {
-      handOver(state, call.args); // after a rollback, it runs by itself
+      handOver(state, call.args); // a listener for another event, such as a rollback, is its own entry point
       return receiver;
     }
     const body = collect(frame, () => run([]));
     frame.nodes.push({ kind: 'deferred', body, transaction: receiver.transaction });
     return UNKNOWN;
   }
+  // `runner.commitTransaction()`, or `client.query('COMMIT')`.
   if (matcher.style === 'imperative' || matcher.style === 'statement') {
     const kind = controlOf(matcher, call) ?? 'rollback';
+    // The fallback for a receiver without a transaction. The empty span marks one whose origin is unknown.
     const declared = transactionAt(
       state,
       { style: 'query-runner', span: { file: frame.file, start: 0, end: 0 }, function: frame.home.name },
@@ -76,12 +80,13 @@ export function callTransaction(
     const writes = texts.some(changesRows) ? writesOf(state, frame, receiver, call) : [];
     frame.nodes.push(...(texts.some(writesFirst) ? [...writes, control] : [control, ...writes]));
     run([]);
-    return OF_THE_LANGUAGE;
+    return OF_THE_LANGUAGE; // an unknown value whose methods have no effects
   }
   if (matcher.style === 'decorator') return UNKNOWN;
   if (matcher.style === 'session') return runInSession(state, frame, receiver, call, () => run([receiver]));
   if (matcher.style === 'callback' && matcher.opens === true && callback === undefined)
     return openHandle(state, frame, matcher.handle, receiver, call);
+  // The remaining styles run a callback in a transaction: passed as a handle (`callback`), or ambient (in the async context).
   const outer = enclosingTransaction(matcher, receiver, call);
   const site = {
     style: matcher.style === 'callback' ? ('callback' as const) : ('ambient' as const),
@@ -177,7 +182,7 @@ export function controlOf(
   return matcher.open === call.method ? 'open' : call.method === matcher.commit ? 'commit' : 'rollback';
 }
 
-/** Evaluates `const t = await sequelize.transaction()`, open until `t` ends it. A provider, `begun()`, returns the same one on every call. */
+/** Evaluates `const t = await sequelize.transaction()`, open until `t` ends it. Calling a transaction provider (method '') always returns the same one. */
 function openHandle(
   state: InterpreterState,
   frame: Frame,

@@ -1,3 +1,4 @@
+/** Adds the implicit flushes of a unit-of-work ORM such as MikroORM, where `persist` only stages a change and a flush writes it. */
 import type { Flush, TransactionMatcher } from '../../../adapters/adapter.js';
 import type { Span } from '../../../core/place.js';
 import {

@@ -34,7 +34,7 @@ import { changeOf } from './row-changes.js';
 import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
 
 const INSERT = /^\s*insert\b/i;
-/** `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
+/** Deletes that return the deleted rows: `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
 const TAKES_OUT = /\bdelete\s+from\b[^]*\breturning\b/i;
 const FOUND_AND_DELETED = /^find(?:One|ById)?And(?:Delete|Remove)$/;
 
@@ -47,6 +47,7 @@ export function pushWrite(
   receiver: ExternalValue,
   call: Call,
 ): Value {
+  // An aggregation only reads, unless its pipeline has a writing stage such as `$merge`.
   if (matcher.effect === 'read' || (matcher.stages !== undefined && !hasStage(call, matcher.stages))) {
     frame.reads = true;
     if (matcher.stages !== undefined && stagesOf(call).some(({ kind }) => kind !== 'object'))
@@ -60,8 +61,10 @@ export function pushWrite(
   const statements = matcher.sql === undefined ? [] : sqlOf(matcher.sql, receiver, call);
   const language = languageOf(matcher);
   const sql = statements.find((statement) => language.changes(statement)) ?? null;
+  // Record the tables whose rows are claimed, as a relay does with `FOR UPDATE SKIP LOCKED`.
   for (const statement of statements) noteClaimed(state, statement, language.targetOf(statement));
   if (matcher.sql !== undefined) {
+    // SQL may enqueue a job: `SELECT graphile_worker.add_job(…)`.
     const stored = statements.find((statement) => state.catalog.jobIn(statement) !== undefined);
     const job = stored === undefined ? undefined : state.catalog.jobIn(stored);
     if (
@@ -107,6 +110,7 @@ export function pushWrite(
       : INSERT.test(sql);
   if (receiver.isNew === true)
     changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
+  // `isHandedIn`: an unknown caller supplies the transaction. Record through which parameter.
   const handed =
     plain.isHandedIn && typeof matcher.joins === 'string'
       ? { handleParameter: handleParameterOf(state, frame, { call, option: matcher.joins }) }
@@ -198,6 +202,7 @@ function rowsValue(
 ): Value {
   if (rows === undefined) return UNKNOWN;
   const list: Value = { kind: 'array', items: [row] };
+  // The result is the list of rows (`itself`), `[rows, fields]` (`first`), or an object such as `{ rows }`.
   if (rows === 'itself') return list;
   return rows === 'first'
     ? { kind: 'array', items: [list, UNKNOWN] }
@@ -251,7 +256,7 @@ function writtenValue(
   if (found !== null) return { kind: 'written', write, of: found };
   const query = returnedQueryBuilder(state, receiver, call);
   if (query !== null) return { kind: 'written', write, of: query };
-  // `transaction.query(…).query(…).commit()`
+  // A chainable method returns its receiver: `transaction.query(…).query(…).commit()`.
   if (state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method as string}()`] === 'this')
     return { kind: 'written', write, of: receiver };
   const last = call.args.at(-1) ?? UNKNOWN;
@@ -262,7 +267,7 @@ function writtenValue(
   };
 }
 
-/** Entity or table that an argument names. */
+/** Returns the entity or table that an argument names, or null. */
 export function nameOfTarget(state: InterpreterState, value: Value | undefined): string | null {
   if (value?.kind === 'class') return state.program.classFact(value.ref).name;
   if (value?.kind === 'symbol') return value.name;
@@ -309,7 +314,7 @@ interface Guess {
   readonly target?: string | null;
 }
 
-/** Records a wrapper call as a write, because the configuration lists it or a heuristic guesses so. */
+/** Records a call as a write, because outboxify.json lists it under `writers` or, with `guess`, a heuristic says so. */
 export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?: Guess): void {
   const joined = guess === undefined ? null : (joinedTransaction(call, 'transaction') ?? joinedTransaction(call, null));
   frame.nodes.push({

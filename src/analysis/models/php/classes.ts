@@ -1,3 +1,4 @@
+/** Looks up PHP classes, their ancestors, constants and attributes. Attributes are stored as decorators in the facts. */
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { ClassFact, DecoratorFact, Expression, FieldFact } from '../../../ir/facts.js';
 import { instanceOf } from '../../interpreter/instances.js';
@@ -5,7 +6,7 @@ import type { InstanceValue } from '../../domain/values.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { ClassRef, Program } from '../../symbols/program.js';
 
-/** A class, interface or trait that another one is, extends, implements or uses. */
+/** A class itself, or a class, interface or trait that it extends, implements or uses. */
 export interface Ancestor {
   readonly name: string;
   /** Null if it is not in the project. */
@@ -114,7 +115,7 @@ export function constantText(
   return `${e.object.name}::${e.name}`;
 }
 
-/** Returns the expression that a class constant of the project is defined as, or the given one if it is none. */
+/** Returns the expression that a class constant of the project is defined as, or `e` itself if it is no such constant. */
 export function constantValue(
   state: InterpreterState,
   file: string,
@@ -135,7 +136,7 @@ export function constantValue(
   return e;
 }
 
-/** Returns an attribute's argument, given by name or at a position. */
+/** Returns an attribute's argument, given by name or at a position. Named arguments are stored as one trailing object. */
 export function attributeArgument({ args }: DecoratorFact, name: string, position: number): Expression | undefined {
   const last = args.at(-1);
   const named = last?.kind === 'object' ? last.properties.find((each) => each.name === name)?.value : undefined;

@@ -7,6 +7,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { pushDeferredPublish } from '../bus/deferred-publishes.js';
 
+/** PHP functions by what they return: items of their array arguments, one such item, or roughly their string argument. */
 const SAME_ITEMS =
   /^(?:array_(?:values|filter|unique|reverse|slice|splice|merge|replace|diff\w*|intersect\w*)|iterator_to_array)\(\)$/;
 const ONE_ITEM = /^(?:array_(?:shift|pop|first|last|find)|reset|end|current|next)\(\)$/;
@@ -20,7 +21,7 @@ export function phpArrayElements(values: readonly Value[]): Value[] {
   });
 }
 
-/** Evaluates a function of PHP or of a library. Its name ends with `()`. */
+/** Evaluates a call of a built-in or library function, and returns its result. In the facts, function names end with `()`. */
 export function callFunction(state: InterpreterState, frame: Frame, name: string, call: Call): Value {
   const [first = UNKNOWN, ...rest] = call.args;
   if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
@@ -63,7 +64,7 @@ export function runCallable(state: InterpreterState, frame: Frame, callable: Val
   );
 }
 
-/** Adds a call's arguments to a list. */
+/** Adds a call's arguments to a list. If other code publishes that list's items later, this also counts as a publish. */
 export function append(state: InterpreterState, frame: Frame, list: Value, call: Pick<Call, 'args' | 'fact'>): void {
   for (const each of alternatives(list)) {
     if (each.kind !== 'array') continue;
@@ -72,6 +73,7 @@ export function append(state: InterpreterState, frame: Frame, list: Value, call:
   }
 }
 
+/** Evaluates `sprintf` to a template, in which `${}` stands for each argument that is unknown or padded. */
 function formatted(format: Value, args: readonly Value[]): Value {
   const text = format.kind === 'string' ? format.value : format.kind === 'template' ? format.text : null;
   if (text === null) return UNKNOWN;

@@ -34,7 +34,7 @@ export const phpModel: Model = {
   },
 };
 
-/** Whether an argument can affect a function's summary. Prose and arrays of plain data only multiply the calling contexts. */
+/** Whether an argument can affect a function's summary. SQL and identifiers can; prose and arrays of plain data only multiply the calling contexts. */
 function affectsSummary(value: Value, depth = 0): boolean {
   switch (value.kind) {
     case 'string':
@@ -68,6 +68,7 @@ function callCollection(
   return /^(?:toArray|getValues|filter|slice|matching|getIterator)$/.test(method) ? list : UNKNOWN;
 }
 
+/** Evaluates the pseudo-calls that stand for PHP syntax, such as `(append)` for `$list[] = $item`. Returns null for real calls. */
 function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
   if (fact.callee.kind !== 'name' || !fact.callee.name.startsWith('(')) return null;
   const [first = UNKNOWN, second = UNKNOWN, key] = fact.args.map((arg) => evaluate(state, frame, arg));
@@ -86,11 +87,11 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
     case SYNTAX.except: {
       const isExcluded = (each: Value): boolean =>
         each.kind === 'instance' && second.kind === 'string' && ancestorsOf(state, each.ref).has(second.value);
-      // Copies, which no longer stand for the classes of their declared type that were left out.
+      // The last `$x` in `$x instanceof A ? … : $x`. Return copies: the originals also stand for unlisted classes of the declared type.
       return union(...alternatives(first).flatMap((each) => (isExcluded(each) ? [] : { ...each })));
     }
     case SYNTAX.isTestEnvironment:
-      return NOTHING;
+      return NOTHING; // certainly false
     case SYNTAX.throw:
       frame.nodes.push({ kind: 'exit', by: 'throw' });
       return UNKNOWN;
@@ -99,7 +100,7 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
   }
 }
 
-/** Evaluates `instanceof`. A declared type may allow null and subclasses; an object whose `new` was seen has an exact class. */
+/** Evaluates `instanceof` to `THERE` (true), `NOTHING` (false) or unknown. A declared type may allow null and subclasses; an object whose `new` was seen has an exact class. */
 function isInstanceOf(
   state: InterpreterState,
   value: Value,

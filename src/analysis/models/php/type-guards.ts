@@ -12,7 +12,7 @@ import { constantValue } from './classes.js';
 /** `scalar`: a number, a boolean or a numeric string, which PHP may convert to the parameter's type. */
 type PhpType = 'string' | 'scalar' | 'array' | 'null' | 'object';
 
-/** The result of a test for each type that decides it. */
+/** A type test's result for each argument type. A missing type means that the result is unknown. */
 type Results = Readonly<Partial<Record<PhpType, boolean>>>;
 
 const NO_OBJECT: Results = { string: false, scalar: false, array: false, null: false };
@@ -48,7 +48,7 @@ const guardsIn = oncePerObject(({ body }: FunctionFact): readonly Guard[] => {
   return guards;
 });
 
-/** Evaluates type guards such as `is_array($x)` on parameters for which the call passes a literal or uses the default. */
+/** Evaluates type guards such as `is_array($x)` on parameters for which the call passes a literal or uses the default. Returns the results by `testKey`, or null. */
 export function decideTypeGuards(state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call): Options | null {
   const fact = state.program.functionFact(fn.file, fn.id);
   const { callee, args, argumentNames } = call.fact;
@@ -75,6 +75,7 @@ function typeOf(state: InterpreterState, frame: Frame, e: Expression | null): Ph
   switch (e?.kind) {
     case 'string':
       return typeOfText(e.value);
+    // A template may be a numeric string, and an `object` expression is an associative array.
     case 'template':
     case 'number':
     case 'boolean':

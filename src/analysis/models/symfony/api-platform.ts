@@ -13,8 +13,9 @@ const VIEW_PRIORITIES: Readonly<Record<string, number>> = {
   POST_SERIALIZE: 15,
   PRE_RESPOND: 9,
 };
+/** The priority of API Platform's listener that flushes. Higher priorities run first. */
 const WRITE_LISTENER = 32;
-/** It sets the response, so a listener with a lower priority runs only for other controllers. */
+/** The priority of the listener that sets the response. A listener with a lower priority runs only for other controllers. */
 const RESPOND_LISTENER = 8;
 
 const VIEW = /^kernel\.view$|\\KernelEvents::VIEW$|\\ViewEvent$/;
@@ -34,7 +35,7 @@ export function priorityText(state: InterpreterState, file: string, e: Expressio
   return text === null ? null : `${text} ${e.operator}${offset.value}`;
 }
 
-/** Returns whether API Platform calls a listener before or after it flushes the resource, or null. */
+/** Returns whether API Platform calls a listener before or after it flushes the resource. Null if neither. `subject` is the event. */
 export function orderToApiWrite(state: InterpreterState, { subject, attributes }: Listener): 'before' | 'after' | null {
   const [base = '', offset = '0'] = (attributes['priority'] ?? '').split(' ');
   const constant = /^\\?ApiPlatform\\.*EventPriorities::(\w+)$/.exec(base)?.[1];

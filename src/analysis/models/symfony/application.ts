@@ -3,7 +3,7 @@ import type { Gap } from '../../domain/effects.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
-/** What the model is told about a project besides its code. */
+/** The Symfony model's inputs besides the code. A `Gap` says why something could not be analysed, and how to fix that. */
 export interface SymfonyProject {
   /** Returns the configuration of the application that a file belongs to. */
   readonly settingsOf: (file: string) => SymfonySettings;
@@ -11,7 +11,7 @@ export interface SymfonyProject {
   readonly isVisibleFrom: (file: string, from: string) => boolean;
   /** The generated `Outbox` and `Inbox`, by their fully qualified names. */
   readonly generated: ReadonlyMap<string, 'outbox' | 'inbox'>;
-  /** The message that each integration event stands for. A handler of either gets both. */
+  /** Maps each integration event's class to the class of the message that it stands for. A handler of either receives both. */
   readonly messageOfEvent: ReadonlyMap<string, string>;
   /** Classes that an annotation or a mapping file declares as entities. */
   readonly mappedClasses: ReadonlySet<string>;

@@ -1,3 +1,4 @@
+/** Models PHP clients that publish straight to a broker, without Messenger: php-amqplib, ext-amqp and Enqueue. */
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import type { Frame } from '../../interpreter/state.js';
@@ -29,7 +30,7 @@ export const CONSUMERS: readonly { readonly type: string; readonly method: strin
   { type: 'Interop\\Queue\\Processor', method: 'process', bus: 'enqueue' },
 ];
 
-/** Evaluates a call on a broker's own client. */
+/** Evaluates a call on a broker's client, and adds a publish for `$channel->basic_publish(…)` and the like. Null for unknown methods. */
 export function callBroker(frame: Frame, type: LibraryType, call: Call): Value | null {
   const method = call.method ?? '';
   if (type === 'amqplib-connection' && method === 'channel') return libraryValue('amqplib-channel');

@@ -9,8 +9,8 @@ export const END_EVENT =
   /^(?:kernel\.(?:response|terminate|finish_request)|console\.terminate)$|\\(?:Kernel|Console)Events::(?:RESPONSE|TERMINATE|FINISH_REQUEST)$|^Symfony\\.*\\(?:Response|(?:Console)?Terminate|FinishRequest|WorkerMessageHandled|WorkerRunning)Event$/;
 
 /**
- * Returns the methods that add to a list which a publishing listener of such an event reads, itself or through one
- * call. Their callers reach no publish, and have to be analysed all the same.
+ * Returns the methods that append to a list, `$this->messages[] = $m`, that a publishing `END_EVENT` listener reads directly or through one
+ * call. Their callers reach no publish in the call graph, but must still be analysed.
  */
 export function bufferingMethods(program: Program, publishing: ReadonlySet<FunctionFact>): readonly FunctionFact[] {
   const listening = [...program.files.values()]
@@ -51,6 +51,7 @@ function isEndEvent(e: Expression): boolean {
   return e.kind === 'string' && END_EVENT.test(e.value);
 }
 
+/** Returns a file's methods that append to a property which another of its methods, accepted by `isReader`, reads. */
 function addersIn({ functions }: FileFacts, isReader: (fact: FunctionFact) => boolean): readonly FunctionFact[] {
   return functions.filter((adder) => {
     const lists = propertiesIn(adder, (e) => (isAppend(e) ? e.args[0] : undefined));
@@ -64,7 +65,7 @@ function isAppend(e: Expression): e is Extract<Expression, { kind: 'call' }> {
   return e.kind === 'call' && e.callee.kind === 'name' && [SYNTAX.append, 'array_push()'].includes(e.callee.name);
 }
 
-/** The properties of `$this` among the expressions that `pick` returns for those of a function. */
+/** Applies `pick` to each expression of a function, and returns the property names of the results that are `$this->name`. */
 function propertiesIn({ body }: FunctionFact, pick: (e: Expression) => Expression | undefined): readonly string[] {
   const names: string[] = [];
   visitSteps(body, (each) => {

@@ -1,3 +1,4 @@
+/** Models third-party Symfony bundles that flush Doctrine's entity manager on the project's behalf. */
 import {
   bundles,
   findBundleWrite,
@@ -50,7 +51,7 @@ function isOfType(state: InterpreterState, ref: ClassRef, types: RegExp): boolea
   });
 }
 
-/** Whether some effects flush outside every branch and loop, which leaves nothing to a bundle's later flush. */
+/** Whether the effects include an unconditional flush, so that a bundle's later flush has nothing to write. */
 export function alwaysFlushes(nodes: readonly Node[]): boolean {
   return nodes.some((node) =>
     node.kind === 'write'
@@ -59,12 +60,13 @@ export function alwaysFlushes(nodes: readonly Node[]): boolean {
   );
 }
 
-/** Evaluates a method of a bundle's class. Null: it neither writes nor returns something that does. */
+/** Evaluates a method of a bundle's class. Returns null if it neither writes nor returns an object that can write. */
 export function callBundle(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const method = call.method ?? '';
   const write = findBundleWrite(receiver.module, method);
   if (write === undefined) return bundleMember(receiver, method);
   const entity = call.args.map((arg) => entityNameOf(state, arg)).find((name) => name !== null) ?? null;
+  // With `false` as its flush argument, the method only stages the entity for a later flush.
   const flag = write.flushFlag === undefined ? undefined : call.fact.args[write.flushFlag];
   frame.nodes.push(
     flag?.kind === 'boolean' && !flag.value
@@ -75,13 +77,14 @@ export function callBundle(state: InterpreterState, frame: Frame, receiver: Exte
   return call.args.find((arg) => entityNameOf(state, arg) !== null) ?? UNKNOWN;
 }
 
-/** Evaluates `($this->service)(…)`. */
+/** Evaluates `($this->service)(…)` as `__invoke` of a bundle's service. Returns null for other calls. */
 export function invokeBundle(state: InterpreterState, frame: Frame, call: Call): Value | null {
   if (call.receiver?.kind !== 'this' || call.method?.startsWith('$') !== true) return null;
   const service = memberValue(state, frame, frame.self, call.method);
   return service.kind === 'external' ? callBundle(state, frame, service, { ...call, method: '__invoke' }) : null;
 }
 
+/** Returns the object that a property or getter of a bundle's class yields, or null. A PHP library value's `module` is its class name. */
 export function bundleMember({ module }: ExternalValue, name: string): Value | null {
   const type = members.find(([types, member]) => member.test(name) && types.test(module))?.[2];
   return type === undefined ? null : external(type, type);

@@ -26,15 +26,17 @@ import { messageClassesOf, transportsOf } from './routing.js';
 
 export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
 
-/** Evaluates a method call on an object of a library. Null: the model does not know it. */
+/** Evaluates a method call on a library object, whose `module` is its class name. Returns null if the call is not modelled. */
 export function callMethod(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const { generated, gapOfClass } = projectOf(state);
   if (generated.has(receiver.module))
     return call.method === 'quiet' ? openQuietScope(state, frame, receiver, call) : callGenerated(state, frame, call);
   const special = state.specialExternal(receiver.module, `${receiver.module}.${call.method ?? ''}`);
   if (special !== undefined) return callWrapper(state, frame, special, call);
+  // The class's file could not be read completely, so the call may write or publish.
   const gap = gapOfClass(receiver.module);
   if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'write', gap), toDoubt(frame, call, 'publish', gap));
+  // `heir` is the project class that inherits the method from the library class.
   const self = receiver.heir === undefined ? UNKNOWN : instanceOf(receiver.heir);
   return (
     callBundle(state, frame, receiver, call) ??
@@ -43,6 +45,7 @@ export function callMethod(state: InterpreterState, frame: Frame, receiver: Exte
   );
 }
 
+/** Passes a call to the model of the receiver's type. The `token` of a bus or transport is its configured name. */
 function callKnownType(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const type = libraryTypeOf(receiver.module);
   const [first] = call.args;
@@ -114,7 +117,7 @@ export function handleThroughTrait(state: InterpreterState, frame: Frame, object
   return UNKNOWN;
 }
 
-/** Evaluates a call by its method's name, where the receiver's type is unknown or is a library's that is not modelled. */
+/** Evaluates a call by its method's name, if the receiver is untyped (`className` is null) or of a library class that is not modelled. */
 export function callUntyped(
   state: InterpreterState,
   frame: Frame,

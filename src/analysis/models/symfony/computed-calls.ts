@@ -14,12 +14,12 @@ export const computedCallers = modelState(() => new Map<FunctionFact, string>())
 
 const NAME_METHOD = "The method's name is not known here. Call each method by its name, as in a 'match'.";
 
-/** `$object->$name()` may call any method of the object that fits what is known of the name. */
+/** Records the methods that `$object->$name()` may call, by the known parts of the name. The call is unresolved if one writes or publishes. */
 export function noteComputedCall(state: InterpreterState, frame: Frame, call: Call): void {
   const { callee, line } = call.fact;
   if (callee.kind !== 'index') return;
   let objects: readonly Value[] = [];
-  // The object's effects are in the frame already.
+  // Discard the effects of evaluating the object: they are in the frame already.
   collect(frame, () => {
     objects = alternatives(evaluate(state, frame, callee.object));
   });

@@ -1,3 +1,4 @@
+/** Resolves the services that Symfony's container injects, from the configuration, attributes and autowiring. */
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { FunctionFact, ParameterFact } from '../../../ir/facts.js';
@@ -29,7 +30,7 @@ const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
   [/^old_sound_rabbit_mq\.\w+_producer$/, 'amqplib-producer'],
 ];
 
-/** The class into which a service is injected. A decorator receives the service that it decorates. */
+/** The class into which a service is injected. It matters for service decorators, which receive the service that they decorate. */
 interface Asker {
   readonly file: string;
   readonly className?: string;
@@ -42,6 +43,7 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
   const decorators = decoratorsOf(state).filter(
     (each) => each.decorates === id && projectOf(state).isVisibleFrom(each.file, asker.file),
   );
+  // A decorator gets the one before it in the chain, or the original service. Any other class gets the last decorator.
   const own = decorators.findIndex(({ className }) => className === asker.className);
   const decorator = own < 0 ? decorators.at(-1) : decorators[own - 1];
   if (decorator !== undefined) return findInstance(state, asker.file, decorator.className) ?? UNKNOWN;
@@ -59,12 +61,12 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
   if (ofBundle !== null) return ofBundle;
   if (libraryTypeOf(className) !== null) return external(className, className);
   const instance = findInstance(state, asker.file, className);
-  // A type that is asked for as itself is left to the interpreter, which also knows its subclasses.
+  // If the id is just a class name, return unknown: the interpreter then uses the declared type, with its subclasses.
   const isConfigured = seen.length > 0 || className !== id || own >= 0;
   return instance !== null && isConfigured && !state.program.classFact(instance.ref).isAbstract ? instance : UNKNOWN;
 }
 
-/** Returns the service of an id that the code or the configuration names. */
+/** Like `serviceValue`, for an explicit id as in `$container->get(Orders::class)`: falls back to the class of that name. */
 export function namedService(state: InterpreterState, asker: Asker, id: string): Value {
   const value = serviceValue(state, asker, id);
   return value.kind === 'unknown' ? (findInstance(state, asker.file, id) ?? value) : value;
@@ -128,6 +130,7 @@ export function argumentValue(
   if (given?.kind === 'tagged') return taggedServices(state, asker.file, given.tag);
   if (given?.kind === 'string') return { kind: 'string', value: given.value };
   if (given?.kind === 'service') {
+    // `.inner` is Symfony's id for the service that the class decorates.
     const decorated = decoratorsOf(state).find(({ className }) => className === asker.className)?.decorates;
     return namedService(state, asker, given.id.endsWith('.inner') ? (decorated ?? given.id) : given.id);
   }

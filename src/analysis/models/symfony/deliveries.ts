@@ -10,6 +10,7 @@ import { spanKey, spanOf } from '../../symbols/keys.js';
 import { busState } from '../bus/state.js';
 import type { Listener } from './listeners.js';
 
+/** A message or event, and the listeners that receive it in the same process. `isGuess`: it is not certain that they do. */
 export interface Delivery {
   readonly bus: string;
   /** The message's class, or the event's name. */
@@ -41,7 +42,7 @@ export function deliver(
   return nodes.map((node) => (node.kind === 'call' ? { ...node, bus } : node));
 }
 
-/** Adds a choice between alternative lists of effects. */
+/** Adds a choice between alternative lists of effects. Empty ones count as one, and a single alternative is added directly. */
 export function pushOneOf(frame: Frame, arms: readonly (readonly Node[])[]): void {
   const distinct = [...arms.filter((arm) => arm.length > 0), ...(arms.some((arm) => arm.length === 0) ? [[]] : [])];
   frame.nodes.push(...(distinct.length > 1 ? [{ kind: 'choice', arms: distinct } as const] : (distinct[0] ?? [])));
