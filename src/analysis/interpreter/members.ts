@@ -1,3 +1,4 @@
+// Evaluates `value.name` for each kind of abstract value. `state.catalog` holds what the adapters say about library types.
 import type { Yield } from '../../adapters/adapter.js';
 import { promisified } from '../../adapters/catalog.js';
 import { ANY_FIELD, type Expression, type FunctionFact } from '../../ir/facts.js';
@@ -46,7 +47,7 @@ import { heldField } from './type-arguments.js';
 import { filledByType } from './typing.js';
 import { foreignHandle, unknownOf } from './unknown-packages.js';
 
-/** Where the libraries put the number of rows that a write changed. */
+/** Properties in which libraries report the number of rows that a write changed. */
 const COUNTS = new Set([
   'affected',
   'affectedRows',
@@ -59,7 +60,7 @@ const COUNTS = new Set([
   'length',
 ]);
 
-/** A member of a value. */
+/** Returns the value of `value.name`. A row count, `result.affected`, stays marked as its write's result (`written`). */
 export function memberValue(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
   switch (value.kind) {
     case 'external':
@@ -86,7 +87,7 @@ export function memberValue(state: InterpreterState, frame: Frame, value: Value,
       return objectMember(state, frame, value, name);
     case 'string':
     case 'template':
-      return name === 'text' || name === 'sql' ? value : UNKNOWN; // of a statement that a tag has made
+      return name === 'text' || name === 'sql' ? value : UNKNOWN; // the text of a tagged SQL template
     case 'event':
       return memberValue(state, frame, value.of, name);
     case 'written':
@@ -126,7 +127,7 @@ function objectMember(
     : field;
 }
 
-/** Picks the model with this name from values stored under a dynamic key, or gives the name to a model of their type. */
+/** Resolves `models.Order` among values stored as `models[key] = …`: the model with that name, or else a model of their common type. */
 function named(state: InterpreterState, value: Value, name: string): Value {
   const all = alternatives(value);
   const own = all.find((each) => each.kind === 'external' && each.target === name);
@@ -146,10 +147,12 @@ function modelNamed(state: InterpreterState, model: ExternalValue, name: string)
   return own === null ? withMethods(state, model, name) : { kind: 'class', ref: own };
 }
 
+/** Reads a member of a library's object: one that the project added (`extra`), or else what the adapter's type shape describes. */
 function externalMember(state: InterpreterState, frame: Frame, value: ExternalValue, name: string): Value {
   const added = value.extra?.get(name) ?? value.extra?.get(promisified(name));
   const type = `${value.module}:${value.type}`;
   const shape = state.catalog.type(type);
+  // `puts`: the project may set members, `ctx.db = …`. `typed['']`: a type argument declares them, but a set value wins.
   const isDeclared = shape?.puts !== undefined && shape.typed?.[name] === undefined && shape.typed?.[''] !== undefined;
   if (added !== undefined && !isDeclared) return asMethod(state, added, value);
   const handle = state.catalog.ambientHandle(type, name);
@@ -167,7 +170,7 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
     return isKnown(own) || plugged === undefined ? own : externalOf(plugged);
   }
   if (type === 'database:Row' && value.target !== null) return { kind: 'unknown', column: value.target };
-  const any = shape?.anyMember;
+  const any = shape?.anyMember; // any other member is a model of that name: `prisma.order`
   if (any === undefined)
     return (
       state.model.unknownMember(state, frame, value, name) ??
@@ -181,7 +184,7 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
   );
 }
 
-/** Converts an adapter's `Yield` to an abstract value, which inherits the receiver's transaction and target. */
+/** Converts a `Yield`, an adapter's notation for a result (`'this'`, `'argument:0'`), to a value with the receiver's transaction and target. */
 export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: readonly Value[]): Value {
   const carried =
     receiver === null
@@ -257,7 +260,7 @@ function findMethod(
   return null;
 }
 
-/** Whether a function sets a property. */
+/** Whether a function is a setter: `set total(value) {…}`. */
 export function isSetter({ isAccessor, parameters }: FunctionFact): boolean {
   return isAccessor && parameters.length === 1;
 }
@@ -281,7 +284,7 @@ function instanceMember(
     resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
   const own = value.connections?.get(name);
   if (own !== undefined) return ownConnection(state, own, field);
-  if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
+  if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // the entry may have filled another instance's list
   if (isKnown(field)) return asMethod(state, withTransaction(ownAmong(field, value), value.transaction), value);
   const base = externalBase(state, value.ref);
   return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
@@ -303,7 +306,7 @@ function withTransaction(field: Value, transaction: TransactionRef): Value {
   return field.kind === 'external' || field.kind === 'instance' ? { ...field, transaction } : field;
 }
 
-/** What a field of a class holds: injected, initialised, or assigned in the constructor. */
+/** Returns the memoized value of a field, shared by the instances of a class: injected, initialised, or assigned by the class's code. */
 export function fieldValue(state: InterpreterState, ref: ClassRef, name: string): Value {
   const assigned = memberKey(ref, name);
   const key = ref.madeAt === undefined ? assigned : `${assigned}@${ref.madeAt}`;
@@ -348,6 +351,7 @@ function isMorePreciseThanType(value: Value): boolean {
     : value.kind === 'array' && value.items.length > 1 && value.items.every(({ kind }) => kind === 'instance');
 }
 
+/** Returns the value that class `ref` itself gives a field, by type, initializer, constructor or method. `heir` is the class of `this`. */
 function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: ClassRef): Value {
   const cls = state.program.classFact(ref);
   const inFile = (file: string, expression: Expression): Value =>

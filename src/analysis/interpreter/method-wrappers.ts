@@ -1,6 +1,6 @@
 import type { Value } from '../domain/values.js';
 
-/** Functions that a loop has made for each method of an object. */
+/** Functions assigned under a computed name, as in `for (const name of names) service[name] = traced(service[name])`. */
 const wrappers = new WeakSet<Value>();
 
 export function markMethodWrapper(value: Value): void {
@@ -8,8 +8,8 @@ export function markMethodWrapper(value: Value): void {
 }
 
 /**
- * Returns the value of a field after an assignment. A wrapper that replaces its own method, as for tracing, leaves what the
- * method does. Keeping the method saves steps, and keeps the wrapper out of paths and so out of the ids of findings.
+ * Returns the value of a field after an assignment. A wrapper that replaces a method, as for tracing, is ignored: it keeps the
+ * method's effects. Ignoring it saves steps, and keeps the wrapper out of paths and so out of the ids of findings.
  */
 export function overwrite(before: Value | undefined, value: Value): Value {
   return before?.kind === 'function' && wrappers.has(value) ? before : value;

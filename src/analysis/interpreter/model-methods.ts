@@ -1,3 +1,4 @@
+// Records the methods that a project adds to ORM models, so that their calls can be followed. A model's `extra` is its method table.
 import type { TypeShape } from '../../adapters/type-shape.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Expression } from '../../ir/facts.js';
@@ -12,7 +13,7 @@ import type { InterpreterState } from './state.js';
 /** Methods that the project adds to a library's models and schemas, keyed by model name or by the schema's allocation site. */
 export type Methods = Map<string, Map<string, Value>>;
 
-/** Keyed by the methods of a schema, which all values of that schema share. */
+/** Model names by schema. The key is the identity of the schema's method table, which all values of that schema share. */
 const modelsBySchema = new WeakMap<ReadonlyMap<string, Value>, ReadonlySet<string>>();
 
 /** The names of the models that were made from a schema. */
@@ -20,7 +21,7 @@ export function modelsOf({ extra }: ExternalValue): readonly string[] {
   return extra === null ? [] : [...(modelsBySchema.get(extra) ?? [])];
 }
 
-/** Attaches the shared method table to a model or schema, and copies in the methods of the schemas that it is made from. */
+/** Returns a model or schema with its shared method table, filled from the schemas among `made`: `model('Order', schema)`. */
 export function withMethods(
   state: InterpreterState,
   value: ExternalValue,
@@ -28,7 +29,7 @@ export function withMethods(
   made: readonly Value[] = [],
 ): ExternalValue {
   const type = `${value.module}:${value.type}`;
-  if (name === null || state.catalog.type(type)?.collects === undefined) return value;
+  if (name === null || state.catalog.type(type)?.collects === undefined) return value; // the type takes no methods
   const key = `${type}#${name}`;
   const methods = state.added.get(key) ?? new Map<string, Value>();
   state.added.set(key, methods);
@@ -41,7 +42,7 @@ export function withMethods(
   return { ...value, extra: methods };
 }
 
-/** A model with the methods that an object literal gives it; `this` in them is the model, or a row of it. */
+/** Returns the model with the methods of an object literal, `Model.extend({ cancel() {…} })`; `this` in them is the model or its row. */
 export function extended(
   state: InterpreterState,
   model: ExternalValue,
@@ -76,7 +77,7 @@ export function noteMethod(
   return owner.kind === 'external' && add(state, owner, target.object.name, target.name, value);
 }
 
-/** Records methods passed as an object, or as a name and a function. Returns false if the owner takes none under `into`. */
+/** Records `{ rename() {…} }`, or a name and a function, under the owner's property `into`, such as `statics`. False if none was recorded. */
 export function noteMethods(
   state: InterpreterState,
   owner: Value,
@@ -88,10 +89,10 @@ export function noteMethods(
   return given.filter(([name, fn]) => fn.kind === 'function' && add(state, owner, into, name, fn)).length > 0;
 }
 
-/** Stands for every model of a type. */
+/** Used as the model name for methods that are added to every model: Prisma's `$allModels`. */
 const EVERY = '*';
 
-/** Records the methods that a client extension adds to the client's models. */
+/** Records `close` of `prisma.$extends({ model: { order: { close } } })`. `anyMember` is the models' type; `extendsMembers` names the keys. */
 export function noteModelMethods(
   { added }: InterpreterState,
   { anyMember, extendsMembers }: TypeShape,
@@ -146,8 +147,9 @@ export function noteClass(state: InterpreterState, owner: ExternalValue, given: 
     }
 }
 
+/** Records `owner[through][name] = value`, or `owner[name]` if `through` is `''`. False unless the adapter's `collects` lists `through`. */
 function add(state: InterpreterState, owner: ExternalValue, through: string, name: string, value: Value): boolean {
-  const self = state.catalog.type(`${owner.module}:${owner.type}`)?.collects?.[through];
+  const self = state.catalog.type(`${owner.module}:${owner.type}`)?.collects?.[through]; // the type of `this` in the method
   const methods = self === undefined ? undefined : [...state.added.values()].find((each) => each === owner.extra);
   if (self === undefined || methods === undefined) return false;
   const made = externalOf(self, { target: owner.target, extra: methods });
@@ -161,7 +163,7 @@ function add(state: InterpreterState, owner: ExternalValue, through: string, nam
   methods.set(name, method);
   if (method.kind === 'function' && method.scope === null)
     state.owners.set(functionKey(method.file, method.id), method.self);
-  handOver(state, [method]);
+  handOver(state, [method]); // the library may call it at any time
   return true;
 }
 

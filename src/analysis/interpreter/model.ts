@@ -17,7 +17,7 @@ import type { Frame, InterpreterState, SpecialFunction } from './state.js';
 import { typeValue } from './typing.js';
 
 /**
- * Gives meaning to code that is not in the project: the language's built-ins, an ORM, a bus, a container. The interpreter
+ * A plug-in that models code outside the project: the language's built-ins, an ORM, a bus, a container. The interpreter
  * asks all models in order. A hook that returns a value returns null to leave the question to the next model.
  */
 export interface Model {
@@ -31,7 +31,7 @@ export interface Model {
   readonly call?: (state: InterpreterState, frame: Frame, target: CallTarget, call: Call) => Value | null;
   /** Runs before a function of the project is entered. Returns true if calling it counts as a publish. */
   readonly enter?: (state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call) => true | null;
-  /** Returns the results of the callee's tests that the call decides, by `testKey`. */
+  /** Returns the results of the callee's `if` conditions that this call determines, keyed by `testKey`. */
   readonly decideTests?: (state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call) => Options | null;
   /** Replaces the arguments of a function of the project with less precise ones, so that more calls share a summary. */
   readonly widen?: (state: InterpreterState, args: readonly Value[]) => readonly Value[] | null;
@@ -64,11 +64,11 @@ export interface Model {
   readonly injectArguments?: (state: InterpreterState, file: string, fact: FunctionFact) => readonly Value[] | null;
   /** Returns how a framework calls a function whose effects are `nodes`. */
   readonly entry?: (state: InterpreterState, fn: FunctionValue, nodes: readonly Node[]) => FrameworkEntry | null;
-  /** Says, as the rest of a sentence about a function, who may call it besides the callers that are followed. */
+  /** Returns a phrase for a message, saying who may call the function besides its known callers. */
   readonly outsideCaller?: (state: InterpreterState, fn: FunctionRef) => string | null;
   /** Returns true if a framework calls a function when a request has ended. */
   readonly runsAtEnd?: (state: InterpreterState, fn: FunctionValue) => true | null;
-  /** Returns the dispatches that must each stand in a list of the scan, whatever became of them. */
+  /** Returns every message dispatch seen, whatever its outcome, since the scan must account for each. */
   readonly dispatches?: (state: InterpreterState) => readonly SeenDispatch[] | null;
   /** Runs once, after every function was interpreted. */
   readonly conclude?: (state: InterpreterState) => void;
@@ -76,13 +76,14 @@ export interface Model {
   readonly passedClasses?: (state: InterpreterState, call: Span) => readonly string[] | null;
 }
 
+/** How a framework calls a function that is an entry point. */
 export interface FrameworkEntry {
   readonly entry: Entry;
   /** The function's effects, with what the framework does around them. */
   readonly nodes: readonly Node[];
   /** The framework flushes the unit of work after it. */
   readonly isFlushed?: boolean;
-  /** It is an entry even if the project calls it too. */
+  /** The function is an entry point even if the project calls it too. */
   readonly isAlways: boolean;
 }
 
@@ -90,7 +91,7 @@ export interface SeenDispatch {
   readonly span: Span;
   readonly line: number;
   readonly bus: string;
-  /** `handled`: in the process, in every run. `untyped`: the message's class is not known. `not-run`: no run has evaluated it as a dispatch. */
+  /** `handled`: always handled in-process. `untyped`: the message's class is unknown. `not-run`: never evaluated as a dispatch. */
   readonly outcome: 'sent' | 'handled' | 'untyped' | 'not-run';
 }
 
@@ -135,7 +136,7 @@ export type InjectionRequest =
     }
   /** A token that a package exports, such as Nest's `APP_INTERCEPTOR`. */
   | { readonly kind: 'token'; readonly token: string }
-  /** A class that stands for a service: `yield* Orders`. */
+  /** A class used as the key of a service, as in Effect: `yield* Orders`. */
   | { readonly kind: 'tag'; readonly ref: ClassRef };
 
 /** Returns one model that asks each of these in order, until one returns a value. */

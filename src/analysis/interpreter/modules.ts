@@ -1,3 +1,4 @@
+// Evaluates the top-level variables and exports of modules, lazily. `EXPORTED` is the local name of `module.exports` or a default export.
 import { EXPORTED, type Expression } from '../../ir/facts.js';
 import { apart, keepList, lookAt } from '../domain/lists.js';
 import { mayBeStatement } from '../domain/strings.js';
@@ -49,6 +50,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
   const found = withOwnBudget(state, Math.max(state.budget, LEAST_STEPS), () =>
     apart(state.lists, () => topLevelValue(state, symbol.file, symbol.name)),
   );
+  // Fillers are the top-level statements that add members to the variable: `models[name] = …`.
   const fillers =
     found.kind === 'object' ||
     found.kind === 'array' ||
@@ -90,6 +92,7 @@ function exportedValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 
   return externalOf(type);
 }
 
+/** Returns a top-level variable's value from its initializer, or else its declared type, or else later assignments. `isTold`: the value is known. */
 function topLevelValue(state: InterpreterState, file: string, name: string): Value {
   const facts = state.program.facts(file);
   if (

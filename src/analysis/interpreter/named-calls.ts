@@ -20,7 +20,7 @@ export const ROUTE_METHODS: ReadonlySet<string> = new Set([
   'use',
 ]);
 
-/** `orders['save'](order)` is `orders.save(order)`; `orders[isNew ? 'add' : 'save'](order)` is one of two calls. */
+/** Expands `orders[isNew ? 'add' : 'save'](order)` to `orders.add(order)` and `orders.save(order)`. Other calls are returned as they are. */
 export function byItsName(state: InterpreterState, frame: Frame, fact: CallFact): readonly CallFact[] {
   const { callee } = fact;
   if (callee.kind !== 'index') return [fact];

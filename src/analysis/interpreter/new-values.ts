@@ -21,14 +21,14 @@ import { tableGiven } from './table-arguments.js';
 import { holdsHandle } from './transaction-handles.js';
 import { madeToHold } from './type-arguments.js';
 
-/** Evaluates a `new` expression. */
+/** Evaluates a `new` expression: of a project class, of a plain function, or, through the models, of a built-in or library class. */
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
   const callee = evaluate(state, frame, e.callee);
   const args = e.args.map((arg) => evaluate(state, frame, arg));
   const builtIn = state.model.construction(state, frame, { kind: 'built-in', expression: e, callee, args });
   if (builtIn !== null) return builtIn;
   const isGlobal = e.callee.kind === 'name' && state.program.lookup(frame.file, e.callee.name) === null;
-  handOver(state, args);
+  handOver(state, args); // the new object may call closures among them at any time
   return union(
     ...alternatives(callee).map((value): Value => {
       if (value.kind === 'class') {
@@ -43,7 +43,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
       }
       if (value.kind === 'function') return madeBy(state, frame, value, { e, args });
       const made = state.model.construction(state, frame, { kind: 'library', expression: e, callee: value, args });
-      return made ?? (isGlobal && value.kind === 'unknown' ? OF_THE_LANGUAGE : UNKNOWN);
+      return made ?? (isGlobal && value.kind === 'unknown' ? OF_THE_LANGUAGE : UNKNOWN); // unknown, but built in: `new Date()`
     }),
   );
 }
@@ -71,7 +71,7 @@ function madeBy(
   return value.kind === 'unknown' || value.kind === 'undefined' ? made : value;
 }
 
-/** Returns a new instance. It keeps a transaction handle that is passed to its constructor. */
+/** Returns a new instance that remembers the table name, functions and transaction handle passed to its constructor. */
 function madeWith(state: InterpreterState, ref: ClassRef, args: readonly Value[]): Value {
   const handle = args
     .flatMap(alternatives)

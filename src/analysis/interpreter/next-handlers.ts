@@ -7,7 +7,7 @@ import type { InterpreterState } from './state.js';
 /** Name of the parameter that calls the next handler. */
 const NEXT = 'next';
 
-/** Marks a `next` that has several possible targets. */
+/** Marks a `next` that has several possible targets. Compared by identity. */
 const ANY_OF_THEM: Value = { kind: 'unknown' };
 
 /** Binds `next` to the following handler in `app.post('/orders', save, notify)`. It is unknown if different routes give different successors. */
@@ -22,14 +22,14 @@ export function noteNext(
     .filter((arg): arg is FunctionValue => arg.kind === 'function');
   if (chain.length > 1 && ROUTE_METHODS.has(method ?? ''))
     handlerLists.set(chain.map((each) => closureKey(each)).join(' '), chain);
-  if (method === 'use') return;
+  if (method === 'use') return; // a middleware's successor depends on the route
   for (const [index, { file, id }] of chain.slice(0, -1).entries()) {
     const at = program
       .functionFact(file, id)
       .parameters.findIndex(({ binding }) => binding.kind === 'name' && binding.name === NEXT);
     const next = chain[index + 1] as FunctionValue;
     if (at < 0) continue;
-    const given = [...(handlers.get(functionKey(file, id)) ?? [])];
+    const given = [...(handlers.get(functionKey(file, id)) ?? [])]; // the arguments that the framework passes
     while (given.length <= at) given.push(UNKNOWN);
     const known = given[at] as Value;
     const isOther =

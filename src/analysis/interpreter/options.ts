@@ -1,3 +1,4 @@
+// Propagates constant options into a callee, so that `save(order, { notify: false })` skips the callee's `if (options.notify)`.
 import { oncePerObject } from '../../core/memo.js';
 import type { BindingFact, Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import { allSteps, boundNames, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
@@ -19,7 +20,7 @@ export function optionsOf(
   let options = decided && new Map(decided);
   call.fact.args.forEach((arg, index) => {
     const [given, parameter] = [call.args[index], fact.parameters[index]];
-    // A library gives a callback other arguments than those that are written at its own call.
+    // The value must be this very literal: when a library runs a callback, `call.fact` is the library's call, with other arguments.
     if (
       arg.kind !== 'object' ||
       parameter === undefined ||
@@ -27,6 +28,7 @@ export function optionsOf(
       given.id !== `${file}:${arg.start}`
     )
       return;
+    // A spread or a computed key may override the properties before it.
     const lastOpen = arg.properties.findLastIndex(({ name, key }) => name === null || key !== undefined);
     for (const { name, value } of arg.properties.slice(lastOpen + 1)) {
       if (value.kind !== 'boolean') continue;
@@ -37,7 +39,7 @@ export function optionsOf(
   return options;
 }
 
-/** The key under which the result of a test is kept among the options. */
+/** Returns the key under which a condition's known result is stored among the options: its source range. */
 export function testKey({ start, end }: Expression): string {
   return `${start}:${end}`;
 }
@@ -62,10 +64,11 @@ interface Uses {
   readonly changed: ReadonlySet<string>;
   /** Variables that escape, so that other code may mutate them. */
   readonly handedOn: ReadonlySet<string>;
-  /** `const { notify } = options` */
+  /** Destructurings of a variable: `const { notify } = options`. */
   readonly patterns: readonly { readonly of: string; readonly binding: BindingFact }[];
 }
 
+/** Returns the names by which the callee reads an option, `notify` or `options.notify`, unless it may change them. */
 function namesFor(option: string, binding: BindingFact, uses: Uses): readonly string[] {
   if (binding.kind === 'object')
     return binding.properties.flatMap(({ key, binding: inner }) =>
@@ -78,6 +81,7 @@ function namesFor(option: string, binding: BindingFact, uses: Uses): readonly st
   ];
 }
 
+/** Returns a function's `Uses`, memoized: `usesIn(fileFacts)(functionFact)`. */
 export const usesIn = oncePerObject(({ functions }: FileFacts) =>
   oncePerObject((fact: FunctionFact): Uses => {
     const steps = allSteps(fact.body);

@@ -1,3 +1,4 @@
+// Tracks, in an instance's `connections`, which of its fields hold a transaction handle or a connection. Other fields have one value per class.
 import type { Expression, Step } from '../../ir/facts.js';
 import { allSteps, dotted, stepsBelow } from '../../ir/visit.js';
 import { truthOf, UNDEFINED, UNKNOWN, type InstanceValue, type Value } from '../domain/values.js';
@@ -15,10 +16,10 @@ import { changeReceiver, holdsHandle } from './transaction-handles.js';
 
 type Field = readonly [name: string, value: Value];
 
-/** Limits the analysis of nested constructor calls to two levels. */
+/** Keys put into `state.running` as a depth counter: nested constructor calls are analysed two levels deep. */
 const LEVELS = ['handles:outer', 'handles:inner'];
 
-/** Records which fields get a transaction handle or a separate connection from the constructor's arguments: `new Orders(client, pool)`. */
+/** Returns the instance with the fields that its constructor sets to a handle or to a library object passed in: `new Orders(client, pool)`. */
 export function madeWithHandle(state: InterpreterState, made: InstanceValue, args: readonly Value[]): InstanceValue {
   const level = LEVELS.find((each) => !state.running.has(each));
   if (level === undefined) return { ...made, connections: new Map() };
@@ -33,7 +34,7 @@ export function madeWithHandle(state: InterpreterState, made: InstanceValue, arg
   };
 }
 
-/** True if a method other than the current one may reassign the field, such as `reset()`. */
+/** True if a method other than the one being interpreted (`state.caller`) may reassign the field, such as `reset()`. */
 function isSetElsewhere(state: InterpreterState, ref: ClassRef, name: string): boolean {
   const { caller, program } = state;
   return chainOf(state, ref).some(({ file, id }) =>
@@ -57,6 +58,7 @@ function stepsOf(
   });
 }
 
+/** Whether the expression is in a branch of the current function that may not run. */
 function isConditional(state: InterpreterState, frame: Frame, at: Expression): boolean {
   const body = state.caller === null ? [] : state.program.functionFact(state.caller.file, state.caller.id).body;
   return stepsOf(body, (e) => evaluate(state, { ...frame, nodes: [] }, e)).some(
@@ -76,7 +78,7 @@ function withAssigned(state: InterpreterState, object: InstanceValue, fields: re
     : { ...object, connections: new Map([...(object.connections ?? []), ...changes]) };
 }
 
-/** Applies assignments such as `copy.db = tx` to `this` or a variable, and returns the updated instance. */
+/** Returns the instance after `copy.db = tx`, and updates `written`, the source of `copy`. Skips conditional handles and reassigned fields. */
 export function assignHandles(
   state: InterpreterState,
   frame: Frame,
@@ -92,8 +94,9 @@ export function assignHandles(
   return changed;
 }
 
-/** Merges an instance's field value with the class-wide one, which supplies the other members of a bundle such as `{ tx, bus }`. */
+/** Merges a field's value in this instance with the value shared by its class, which supplies the other members of `{ tx, bus }`. */
 export function ownConnection(state: InterpreterState, own: Value, ofClass: Value): Value {
+  // Of two library objects of one type, the instance's matters only if it carries a transaction.
   if (own.kind === 'external' && ofClass.kind === 'external')
     return own.type === ofClass.type && own.transaction.kind === 'none'
       ? ofClass

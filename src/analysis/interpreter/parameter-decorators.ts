@@ -11,7 +11,7 @@ export function decoratedParameter(state: InterpreterState, file: string, { deco
     if (symbol?.kind !== 'variable') continue;
     const value = valueOfSymbol(state, symbol);
     const gives = value.kind === 'external' ? state.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
-    const made = value.kind === 'external' ? value.extra?.get('0') : undefined;
+    const made = value.kind === 'external' ? value.extra?.get('0') : undefined; // the factory's first argument: the callback
     if (gives === undefined || made?.kind !== 'function') continue;
     const { value: given } = summarizeFunction(state, {
       value: made,

@@ -20,6 +20,7 @@ import { collect, pushChoice } from './steps.js';
 import type { Run } from './summaries.js';
 import { saysNothing, typeValue } from './typing.js';
 
+/** Binds a parameter to its argument, or else to a framework's argument, its default, its decorator's value or its declared type. */
 export function bindParameter(
   state: InterpreterState,
   frame: Frame,
@@ -29,7 +30,7 @@ export function bindParameter(
 ): void {
   const declared = (): Value => {
     const type = typeValue(state, frame.file, parameter.type);
-    return run.isEntry === true && type.kind === 'external' ? { ...type, isUncertain: true } : type;
+    return run.isEntry === true && type.kind === 'external' ? { ...type, isUncertain: true } : type; // an unknown caller may omit it
   };
   let value: Value;
   if (parameter.rest) value = { kind: 'array', items: restOf(run.args.slice(index)) ?? [declared()] };
@@ -57,11 +58,12 @@ export function bindParameter(
 /** More rest arguments than this are merged into one value. */
 const MOST_APART = 8;
 
+/** Returns the items of a rest parameter, or null if no argument is left for it. */
 function restOf(args: readonly Value[]): Value[] | null {
   return args.length === 0 ? null : args.length > MOST_APART ? [union(...args)] : [...args];
 }
 
-/** Returns the value of the declared type if it is known, or else the given value. */
+/** Returns the value of the declared type if it is known, or else `value`. */
 function told(declared: Value, value: Value): Value {
   return declared.kind === 'unknown' && value.kind !== 'unknown' ? value : orElse(declared, value);
 }
@@ -78,7 +80,7 @@ function orDefault(state: InterpreterState, frame: Frame, given: Value, defaultV
   const isTool =
     DEPENDENCY_KINDS.has(made.kind) ||
     (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => DEPENDENCY_KINDS.has(kind)));
-  return isTool ? made : besides(made, given);
+  return isTool ? made : besides(made, given); // plain data may also be whatever the caller passed
 }
 
 /** Kinds of injectable dependencies, `deps = { save, notify }`. A caller's replacement is assumed to behave like the default. */
@@ -111,7 +113,7 @@ function withDeclared(value: ExternalValue, declared: Value): Value {
   return declared.kind === 'object' ? { ...value, extra: declared.fields } : value;
 }
 
-/** Binds the names of a pattern. */
+/** Declares the names of a binding in the frame's scope: `order`, `[first]` or `{ id, ...rest }`. */
 export function bind(state: InterpreterState, frame: Frame, binding: BindingFact, given: Value): void {
   const value = orDefault(state, frame, given, binding.defaultValue ?? null);
   if (binding.kind === 'name') {

@@ -7,20 +7,21 @@ import type { Frame, InterpreterState } from './state.js';
 
 type Member = Extract<Expression, { kind: 'member' }>;
 
-/** Returns the class that `static::NAME` is read from: that of the object on which the method runs. */
+/** Returns the class that PHP's `static::NAME` is read from, which is the receiver's class. Null for other member accesses. */
 export function lateClass({ self }: Frame, { isLate }: Member): Value | null {
   return isLate === true && (self.kind === 'instance' || self.kind === 'class')
     ? { kind: 'class', ref: self.ref }
     : null;
 }
 
+/** Returns the names of the properties that a method assigns: `$this->queue = …`. */
 const assignedIn = oncePerObject(({ body }: FunctionFact): readonly string[] =>
   expressionsBelow(body).flatMap((e) =>
     e.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this' ? e.target.name : [],
   ),
 );
 
-/** Marks a property's default string as variable if the property is accessed from outside, set by a method, or loaded by Doctrine. */
+/** Marks the default of `private $queue = 'orders'` as possibly another string if it is accessed from outside, set by a method, or loaded by Doctrine. */
 export function withOtherTexts(
   state: InterpreterState,
   e: Member,

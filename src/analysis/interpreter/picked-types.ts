@@ -11,6 +11,7 @@ export function pickedValue(
   { args: [of, names] }: TypeFact,
   depth: number,
 ): Value | null {
+  // A string literal type has the kind `other`, and its text as its name.
   const picked = new Set(
     (names?.kind === 'union' ? names.args : [names]).flatMap((each) =>
       each?.kind === 'other' && each.name !== '' ? [each.name] : [],

@@ -1,3 +1,4 @@
+// Models `new Promise(…)`. A `resolver` value is the executor's `resolve`; its `given` collects the values that it is called with.
 import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps, visitSteps } from '../../ir/visit.js';
@@ -13,7 +14,7 @@ type Resolver = Extract<Value, { kind: 'resolver' }>;
 
 let resolversMade = 0;
 
-/** `new Promise((resolve) => …)`. The executor runs at once, as part of the function around it; that of Bluebird and its like, too. */
+/** Evaluates `new Promise((resolve) => …)`, or Bluebird's and the like, to its resolved value. The executor runs at once, in the caller's frame. */
 export function newPromise(
   state: InterpreterState,
   frame: Frame,
@@ -37,7 +38,7 @@ export function newPromise(
   });
 }
 
-/** Runs an executor with a new `resolve` function, and returns what that was called with. */
+/** Runs an executor with a new `resolve` function, and returns the values passed to `resolve`, or unknown if they are plain data. */
 export function resolvedBy(execute: (resolver: Value) => void): Value {
   const resolver: Resolver = { kind: 'resolver', given: [], id: (resolversMade += 1) };
   execute(resolver);
@@ -87,7 +88,7 @@ function storesOutsideValue({ program }: InterpreterState, { file, id, scope, se
         e.target.kind === 'name'
           ? !own.has(e.target.name) && !isOfScope(e.target.name)
           : e.target.kind === 'member' && e.target.object.kind === 'this' && self.kind === 'instance';
-      const from = e.value.kind === 'new' ? '' : sourceOf(e.value);
+      const from = e.value.kind === 'new' ? '' : sourceOf(e.value); // `''`: a new object, which comes from no parameter
       found ||= isKept && from !== null && !given.includes(from);
     });
     return found;
@@ -107,6 +108,7 @@ function sourceOf(e: Expression): string | null {
   return at.kind === 'name' ? at.name : at.kind === 'this' ? 'this' : null;
 }
 
+/** Whether a variable in the scope chain holds a promise's `resolve`. */
 function seesResolver(scope: Scope | null): boolean {
   return (
     scope !== null && ([...scope.names.values()].some(({ kind }) => kind === 'resolver') || seesResolver(scope.parent))
@@ -126,7 +128,7 @@ export function untilResolved(nodes: readonly Node[]): readonly Node[] {
   });
 }
 
-/** Memoized, since callers share the bodies of calls. */
+/** Applies `untilResolved` to a callee that takes a callback, if it writes. Memoized, since callers share the bodies of calls. */
 const untilCalledBack = oncePerObject((body: readonly Node[]): readonly Node[] =>
   hasKind(kindsOfCall(body), 'write') ? untilResolved(body) : body,
 );

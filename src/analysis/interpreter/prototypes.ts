@@ -1,3 +1,4 @@
+// Works out `this` and bound arguments for functions that are not declared as methods.
 import { getOrMake } from '../../core/memo.js';
 import { dotted, visitExpression } from '../../ir/visit.js';
 import type { FunctionValue, Value } from '../domain/values.js';
@@ -12,6 +13,7 @@ export function classesWith({ program }: InterpreterState, file: string, id: num
   return getOrMake(known, program, indexOf).get(functionKey(file, id)) ?? [];
 }
 
+/** Maps each function's key to the classes that have it in an instance field. Prototype assignments count as fields. */
 function indexOf(program: Program): Map<string, ClassRef[]> {
   const index = new Map<string, ClassRef[]>();
   const classes = [...program.files.values()].flatMap(({ file, classes: own }) =>

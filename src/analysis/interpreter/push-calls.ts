@@ -1,3 +1,4 @@
+// Adds calls to a frame's effect tree, and reduces calls without effects to whether they may throw.
 import { applies } from '../../core/heuristic.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
@@ -16,9 +17,10 @@ import { spanKey, spanOf } from '../symbols/keys.js';
 import type { Call } from './calls.js';
 import type { Frame, InterpreterState } from './state.js';
 
+/** The node for "something may throw here". */
 const RISK: Node = { kind: 'risk' };
 
-/** Adds a call to the frame. */
+/** Adds a call of a project function to the frame. Only a callee that writes is marked if it is not awaited. */
 export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
   if (isIdle(node.body)) pushIdleCall(frame, node.body, isAsync && fact.awaited);
   else if (hasKind(kindsOfCall(node.body), 'write')) pushAwaited(frame, fact, node);
@@ -44,6 +46,7 @@ export function soleChangeIn(body: readonly Node[]): StagedEffect | null {
   return first?.write === undefined ? null : first;
 }
 
+/** Returns the first `staged` node: a change to an entity that the ORM's next flush writes. */
 export const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect | null => {
   for (const node of nodes) {
     const found =
@@ -55,7 +58,7 @@ export const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect 
   return null;
 });
 
-/** Adds a call that only changes an entity as that change. Most calls are setters, and path walks need not enter them. */
+/** Adds a call that only changes an entity as that change, located at the call. Most calls are setters, and path walks need not enter them. */
 export function pushChange(
   frame: Frame,
   fact: CallFact,
@@ -96,6 +99,7 @@ const SETTLING = new Set([
 /** Adds a throw for a function that always throws, or a possible throw for an awaited call inside a `try`. */
 export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }: Pick<Call, 'fact' | 'method'>): void {
   const name = method ?? (fact.callee.kind === 'name' ? fact.callee.name : '');
+  // Judged by name: `throwNotFound();` as a statement, or `rethrow(error)` anywhere.
   if (applies(THROWING_FUNCTION, name, state.disabledHeuristics) && (fact.discarded || name.startsWith('re'))) {
     frame.nodes.push({ kind: 'exit', by: 'throw' });
     return;
@@ -112,7 +116,7 @@ export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }
 
 /** Adds a call's effects, wrapped in an `unawaited` node unless the call is awaited at once. */
 export function pushAwaited(frame: Frame, fact: CallFact, node: Node): void {
-  const until = fact.kept === null ? null : spanKey(spanOf(frame.file, fact.kept));
+  const until = fact.kept === null ? null : spanKey(spanOf(frame.file, fact.kept)); // `const saving = save(); … await saving`
   frame.nodes.push(fact.awaited && until === null ? node : { kind: 'unawaited', body: [node], until });
 }
 
@@ -121,7 +125,7 @@ export function awaitedNode(node: Node): Node | undefined {
   return node.kind === 'unawaited' ? node.body[0] : node;
 }
 
-/** Bodies of calls never change once they are made, and are shared by all callers. */
+/** Whether nodes may throw. Memoized for the bodies of calls, which never change and are shared by all callers. */
 function mayThrow(nodes: readonly Node[]): boolean {
   return nodes.some(
     (node) =>

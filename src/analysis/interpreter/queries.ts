@@ -2,8 +2,10 @@ import { externalOf, union, UNKNOWN, within, type ExternalValue, type Value } fr
 import { instanceOf } from './instances.js';
 import type { InterpreterState } from './state.js';
 
+/** A query builder (`of`) whose write is already recorded: `knex('orders').insert(order)`. */
 export type WrittenQuery = Extract<Value, { kind: 'written' }> & { readonly of: ExternalValue };
 
+/** Whether a value is a library's query builder, according to its adapter. */
 export function isQuery(state: InterpreterState, value: Value): value is ExternalValue {
   return value.kind === 'external' && state.catalog.type(`${value.module}:${value.type}`)?.isQuery === true;
 }
@@ -23,8 +25,8 @@ export function awaitedValue(state: InterpreterState, value: Value): Value {
   if (isWrittenQuery(state, value))
     return { ...value, of: value.of.entity === undefined ? UNKNOWN : instanceOf(value.of.entity) };
   if (!isQuery(state, value)) return value;
-  if (value.row !== undefined) return within(value.row, value.transaction);
-  const row = externalOf('database:Row', { target: value.target, isUncertain: true });
+  if (value.row !== undefined) return within(value.row, value.transaction); // the query's known result, tagged with its transaction
+  const row = externalOf('database:Row', { target: value.target, isUncertain: true }); // a plain row of the table `target`
   return value.entity === undefined
     ? { kind: 'array', items: [row] }
     : union(instanceOf(value.entity), { kind: 'array', items: [union(row, instanceOf(value.entity))] });

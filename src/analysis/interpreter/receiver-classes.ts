@@ -22,6 +22,7 @@ export function classesAmong(frame: Frame, receiver: Expression | null, values: 
     : { field, classes: [...classes].sort().join(), ...(picked ? { isPicked: true } : {}) };
 }
 
+/** Used in place of a field name for a receiver that is looked up by key. */
 const PICKED = '[]';
 
 /** Returns `makeSink()` if the receiver is that factory's result, directly or through a variable. Calls with arguments are excluded: they may select another class. */
@@ -36,7 +37,7 @@ function makerOf({ scope }: Frame, e: Expression | null): string | null {
     : null;
 }
 
-/** `handlers.get(type)`, `handlers[type]`, or a variable that holds that. */
+/** Whether the expression is a lookup by key: `handlers.get(type)`, `handlers[type]`, or a variable that holds one. */
 function isPicked({ scope }: Frame, e: Expression | null): boolean {
   const made = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
   return (

@@ -47,6 +47,7 @@ function asKnown(outcome: Outcome): Outcome {
 /** Interned effect records, indexed by their bits. */
 const sharedEffects: ResolvedCall['effects'][] = [];
 
+/** Adds a call's effect kinds to those seen before. `write` is a business write; `store` saves an event in the generated outbox. */
 function addEffects(
   before: ResolvedCall['effects'] | undefined,
   kinds: Kinds,

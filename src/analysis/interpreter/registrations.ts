@@ -26,6 +26,7 @@ const FRAMEWORKS = new Set([
   '@tinyhttp/app',
   'find-my-way',
 ]);
+/** Methods of those frameworks that register a callback, in addition to `ROUTE_METHODS`. */
 const OTHER_REGISTRATION_METHODS: ReadonlySet<string> = new Set([
   'addHook',
   'register',
@@ -69,7 +70,7 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   if (!alternatives(object).every((value) => isUnmodelled(state, value))) return false;
   if (isNamedHandler(state.program, file, fact)) return true;
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
-  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
+  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework); // `app[method](…)`
   if (
     (ROUTE_METHODS.has(callee.name) || OTHER_REGISTRATION_METHODS.has(callee.name)) &&
     alternatives(object).some(isOfFramework)
@@ -139,7 +140,7 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
         ? program.functionFact(named.file, named.id)
         : null;
   const first = handler?.parameters[0]?.binding;
-  return first?.kind !== 'name' || !ERROR_PARAMETER.test(first.name);
+  return first?.kind !== 'name' || !ERROR_PARAMETER.test(first.name); // `(error, result) => …` is a completion callback
 }
 
 /** True if a function registers routes: `module.exports = (app) => { app.post('/orders', orders.place); }`. */
@@ -180,6 +181,7 @@ export function packageOf(value: Value): string | undefined {
       : undefined;
 }
 
+/** Whether an expression looks like a route path: `'/orders'`, `'*'`, or a template that starts with a prefix and a slash. */
 function isPath(e: Expression | undefined): boolean {
   if (e?.kind === 'array') return isPath(e.items[0]);
   // Restify: `server.post({ name: 'place', path: '/orders' }, …)`.
@@ -188,7 +190,7 @@ function isPath(e: Expression | undefined): boolean {
   return /^(?:\/|\*$|\$\{\}\/)/.test(text);
 }
 
-/** `router.route('/orders').get(…).post(…)`. */
+/** Whether a receiver is a chain that starts with `route(path)`: `router.route('/orders').get(…).post(…)`. */
 function isBehindRoute(e: Expression): boolean {
   if (e.kind !== 'call' || e.callee.kind !== 'member') return false;
   return e.callee.name === 'route'

@@ -1,3 +1,4 @@
+// Matches what a callee returns (`return { ok: false }`) with the caller's test (`if (!result.ok)`), so that impossible paths are dropped.
 import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitSteps } from '../../ir/visit.js';
@@ -59,6 +60,7 @@ function outcomeOfCall(state: InterpreterState, file: string, callee: Expression
     : outcomeOfFunction(state, method.file, state.program.functionFact(method.file, method.id), depth);
 }
 
+/** Guesses the outcome of a package's function from its name: after `err(…)`, `isErr` is true and `isOk` is false. */
 function outcomeOfFactory(name: string): Outcome | null {
   const isFailure = FAILURE_FACTORY.test(name);
   if (!isFailure && !SUCCESS_FACTORY.test(name)) return null;
@@ -127,12 +129,13 @@ function constantBoolean(e: Expression, known: (e: Expression) => boolean | unde
 /** A condition on a call's result: `await save(order)`, `result.isError`, `!result.ok`, `result.isErr()`, `!isSaved`. */
 export interface Question {
   readonly call: CallNode;
+  /** The field or method tested, or `WHOLE` for the result itself. */
   readonly name: string;
   /** The truthiness of `name` when the condition holds. */
   readonly is: boolean;
 }
 
-/** The call whose result a test asks about. */
+/** Parses a condition as a test of a project function's result. Returns null for other conditions. */
 export function questionIn(state: InterpreterState, frame: Frame, test: Expression): Question | null {
   if (test.kind === 'other' && test.operator === '!') {
     const question = questionIn(state, frame, test.parts[0] as Expression);
@@ -144,7 +147,7 @@ export function questionIn(state: InterpreterState, frame: Frame, test: Expressi
       ? null
       : { ...question, is: question.is === (test.parts[1].value === (test.operator?.startsWith('=') === true)) };
   }
-  // `if (await tellKnown(ship)) return;`
+  // `if (await save(order)) return;`
   const called = test.kind === 'await' && test.of.kind === 'call' ? callAt(frame.nodes, test.of) : null;
   if (called !== null) return { call: called, name: WHOLE, is: true };
   const asked = test.kind === 'call' && test.args.length === 0 ? test.callee : test;
@@ -163,7 +166,7 @@ export function callAt(nodes: readonly Node[], { start, end }: Expression): Call
   return found?.kind === 'call' ? found : null;
 }
 
-/** Names that are given another value somewhere in a file. */
+/** Returns the variables that are reassigned somewhere in a file. */
 const assignedIn = oncePerObject((facts: FileFacts): ReadonlySet<string> => {
   const found = new Set<string>();
   const steps: readonly Step[] = [...facts.top, ...facts.functions.flatMap(({ body }) => body)];

@@ -4,14 +4,14 @@ import { nameValue } from './evaluate.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collectValue } from './steps.js';
 
-/** Presence operators, each with its result when the operand is present. */
+/** Presence operators, each with its result when the operand is present. The front end emits `absent` for `x == null`, `present` for `x != null`. */
 export const SENSES: ReadonlyMap<string, boolean> = new Map([
   ['!', false],
   ['absent', false],
   ['present', true],
 ]);
 
-/** A write, and the branch of a condition in which it changed nothing. */
+/** A write, and whether it is the true branch of a condition in which the write changed nothing. */
 interface EmptyWrite {
   readonly write: WriteEffect;
   readonly whenTrue: boolean;
@@ -23,7 +23,7 @@ export function emptyWrite(state: InterpreterState, frame: Frame, test: Expressi
   const writeOf = (e: Expression): WriteEffect | null => {
     if (e.kind !== 'member' && e.kind !== 'name') return null;
     const value = e.kind === 'name' ? nameValue(state, frame, e.name) : collectValue(state, frame, e);
-    isError = value.kind === 'written' && value.isError === true;
+    isError = value.kind === 'written' && value.isError === true; // `written`: the result, or error, of a write
     return value.kind === 'written' ? value.write : null;
   };
   const direct = writeOf(test);

@@ -8,6 +8,7 @@ export const setByClosures = oncePerObject(
     new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact)))),
 );
 
+/** Returns the variables that a function assigns but does not declare. */
 function setOutside({ parameters, body }: FunctionFact): readonly string[] {
   const set: string[] = [];
   visitSteps(body, (e) => {

@@ -28,16 +28,18 @@ export type SpecialFunction =
 export interface Summary {
   readonly nodes: readonly Node[];
   readonly value: Value;
+  /** The function or a callee reads from a database. */
   readonly reads: boolean;
   /** Some callees were not followed. */
   readonly isCut?: boolean;
+  /** The lists in fields and module variables that the run read or changed, replayed when the summary is reused. */
   readonly lists?: ListUse;
 }
 
 /** The values of an added property, by the package that assigns them: each service has its own application object. */
 export type Extension = ReadonlyMap<string, Value>;
 
-/** What the interpreter is told about a project. None of it changes. */
+/** The interpreter's immutable input: the parsed project, the adapters' catalog and the configuration. */
 export interface Project {
   readonly program: Program;
   readonly catalog: Catalog;
@@ -51,8 +53,8 @@ export interface Project {
   readonly isGenerated: (file: string) => boolean;
   /** Whether a file only implements the generated scopes. Its functions are interpreted only when they are called. */
   readonly isScopeRuntime: (file: string) => boolean;
-  readonly special: (file: string, name: string) => SpecialFunction | undefined;
-  readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
+  readonly special: (file: string, name: string) => SpecialFunction | undefined; // by declaration
+  readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined; // by package export
   /** Returns the folder of the package that a file belongs to. */
   readonly packageOf: (file: string) => string;
   /** Returns the folder of a file's package, or of its application if the package has several. */
@@ -79,13 +81,13 @@ interface Heap {
   readonly lists: Lists;
   /** Properties that the project adds to a framework's objects, by type and name, and the names already searched for. */
   readonly extensions: { readonly values: Map<string, Extension>; readonly sought: Set<string> };
-  /** The field-based fallback: what any object has under a name. */
+  /** The field-based fallback for unknown receivers: the values assigned to a property name on any object. */
   readonly byName: { readonly known: Map<string, Extension>; isSeeking: boolean };
   /** Methods that the project adds to an ORM's models. */
   readonly added: Methods;
   /** `this` for the functions of module-level object literals. */
   readonly owners: Map<string, Value>;
-  readonly kept: AsyncContextState;
+  readonly kept: AsyncContextState; // values in AsyncLocalStorage
   readonly transactions: Map<string, Transaction>;
   /** The decorators and interceptors around each method. */
   readonly arounds: Arounds;
@@ -101,14 +103,14 @@ interface Calls {
   readonly summaries: Map<string, Summary>;
   /** Summaries that depend on a closure's scope. They last for one entry. */
   readonly ofClosures: Map<string, Summary>;
-  /** The contexts on the stack. */
+  /** The keys of the calling contexts on the stack, and of other work in progress that must not recurse. */
   readonly running: Set<string>;
   /** How often each function is on the stack. */
   readonly nested: Map<string, number>;
   /** The function at the top of the stack. */
   caller: FunctionValue | null;
   depth: number;
-  readonly calls: Map<CallFact, ResolvedCall>;
+  readonly calls: Map<CallFact, ResolvedCall>; // each call site's callee and effects, for the codemods
   /** The keys of functions that have a known caller. */
   readonly called: Set<string>;
   /** Closures that escape to unknown code, which may run them later. They become entries. */
@@ -117,9 +119,9 @@ interface Calls {
   readonly runAtEnd: Set<string>;
   /** Functions that listen to an emitter that is not the project's. */
   readonly listeners: Map<FunctionFact, Listening>;
-  /** The handlers that one call registers, in their order: `app.post('/orders', save, tell)`. */
+  /** The handlers that one call registers, in their order: `app.post('/orders', save, notify)`. */
   readonly handlerLists: Map<string, readonly FunctionValue[]>;
-  /** Every closure that was created. Null once it has run. */
+  /** Every closure that was created, by its code. The value becomes null once the closure has run. */
   readonly notRun: Map<FunctionFact, FunctionValue | null>;
   /** Functions that ran for one case of a `switch` over event types, and may have code for others. */
   readonly choosers: Set<FunctionRef>;
@@ -131,7 +133,7 @@ interface Limits {
   budget: number;
   /** The budget that the current entry started with. */
   given: number;
-  /** What each service has spent, by its folder. */
+  /** The steps that each service has spent, by its folder. */
   readonly accounts: Map<string, Account>;
   /** The account of the current entry's service. */
   account: Account;
@@ -156,27 +158,28 @@ export interface InterpreterState extends Project, Heap, Calls, Limits {}
 export interface Frame {
   readonly file: string;
   readonly ref: FunctionRef;
-  /** Class whose body this code stands in. */
+  /** The class that contains this code. */
   readonly classRef: ClassRef | null;
   /** The named function that this code belongs to. */
   readonly home: FunctionRef;
   self: Value;
   readonly scope: Scope;
   readonly returns: Value[];
-  /** Where effects go. */
+  /** The list to which effects are appended. */
   nodes: Node[];
   reads: boolean;
-  tries: number;
+  tries: number; // the number of enclosing `try` blocks
   /** The member access being evaluated, which is the call site of its getter. */
   at: Range | null;
   /** Functions passed here are being registered as handlers, and run later. */
   registers: boolean;
   /** Effects that run after the function returns: `response.on('finish', …)`. */
   readonly atEnd: Node[];
-  readonly batches: Batch[];
+  readonly batches: Batch[]; // transactions that take a list of writes: `prisma.$transaction([…])`
   /** In a saga: the bus that runs the commands it returns. */
   commands?: string;
 }
+/** Maximum depth of the interpreted call stack. */
 export const DEPTH_LIMIT = 60;
 
 /** The 1-based line of an offset. */
@@ -277,7 +280,7 @@ export function runnerMadeAt(
   return { ...value, transaction: { kind: 'runner', transaction: transactionAt(state, site, null) } };
 }
 
-/** Returns the one abstract transaction of a site and parent. */
+/** Returns the interned transaction for the place that opens it and its parent transaction. */
 export function transactionAt(
   state: InterpreterState,
   site: Transaction['site'],
@@ -291,7 +294,7 @@ export function transactionAt(
   return transaction;
 }
 
-/** The functions of the generated scope. The interpreter sees through them and records where they are called. */
+/** The generated functions that open or use an outbox scope, such as `withOutbox`. The interpreter sees through them and records where they are called. */
 export type ScopeFunction =
   | 'with-outbox'
   | 'with-inbox'

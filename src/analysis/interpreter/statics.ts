@@ -14,6 +14,7 @@ import { moduleFrame } from './modules.js';
 import type { Frame, InterpreterState } from './state.js';
 import { filledByType, typeValue } from './typing.js';
 
+/** Returns the value of `Class.name`: a static method or field of the class or its bases, or a member of a library base class. */
 export function staticMember(state: InterpreterState, ref: ClassRef, name: string, frame: Frame): Value {
   if (name === 'prototype') return instanceOf(ref);
   const method = methodOf(state, ref, name, true);
@@ -35,6 +36,7 @@ export function staticMember(state: InterpreterState, ref: ClassRef, name: strin
       .fields.find((candidate) => candidate.isStatic && candidate.name === name);
     const value = field === undefined ? UNKNOWN : initialValue(state, ref, { cls, field });
     const facts = state.program.facts(cls.file);
+    // An unknown value may be assigned later; a known one is marked as varying if a function may replace it.
     const told = !isTold(value)
       ? staticGivenLater(state, cls, name)
       : targetsOf(state, cls, name).some(
@@ -89,7 +91,7 @@ function targetsOf(state: InterpreterState, ref: ClassRef, name: string): readon
   return className === null ? [] : [`${className}.${name}`, `this.${name}`];
 }
 
-/** Key of a static that is assigned. */
+/** Returns the key under which a static field's value is stored. */
 export function staticKey(ref: ClassRef, name: string): string {
   return `${classKey(ref)}.static.${name}`;
 }

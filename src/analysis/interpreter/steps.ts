@@ -1,3 +1,4 @@
+// Interprets statements ("steps"), and builds the tree of effects with a `choice` node for each branch that cannot be decided.
 import type { Expression, Step } from '../../ir/facts.js';
 import type { Node } from '../domain/effects.js';
 import {
@@ -26,13 +27,13 @@ import type { Frame, InterpreterState } from './state.js';
 import { isInstance, isList } from './type-tests.js';
 import { filledByType, typeValue } from './typing.js';
 
-/** Runs steps in order; effects go to the frame. */
+/** Interprets statements in order, and appends their effects to `frame.nodes`. */
 export function runSteps(state: InterpreterState, frame: Frame, steps: readonly Step[]): void {
   for (const step of asChoices(steps, (id) => state.program.functionFact(frame.file, id).body)) {
     runStep(state, frame, step);
     const copy = state.isJavaScript ? readKeyCopy(state.program, frame.file, step) : null;
     if (copy !== null) copyCollaborators(state, frame, copy);
-    if (frame.nodes.at(-1)?.kind === 'exit') return; // nothing gets further
+    if (frame.nodes.at(-1)?.kind === 'exit') return; // the remaining statements are unreachable
   }
 }
 
@@ -49,7 +50,7 @@ function runStep(state: InterpreterState, frame: Frame, step: Step): void {
       break;
     case 'switch': {
       evaluate(state, frame, step.subject);
-      const chosen = chosenCase(state, frame, step);
+      const chosen = chosenCase(state, frame, step); // a case's index; null if none matches; undefined if unknown
       if (chosen !== undefined) {
         if (chosen !== null)
           pushChoice(frame, [collect(frame, () => runSteps(state, frame, fallThrough(step.cases, chosen)))], true);
@@ -86,7 +87,7 @@ function runStep(state: InterpreterState, frame: Frame, step: Step): void {
   }
 }
 
-/** Returns the outcome that a `return` reports, or the call whose result it forwards. */
+/** Returns what is known of a returned value: its truthiness (`says`, as for `{ ok: false }`), or the call whose result it is (`passes`). */
 function saying(
   state: InterpreterState,
   frame: Frame,
@@ -123,6 +124,7 @@ function isEnd(step: Step | undefined): boolean {
   );
 }
 
+/** Interprets `const name: Type = value`. The declared type supplies what the value leaves unknown. */
 function declare(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'declare' }>): void {
   const given = step.value === null ? UNDEFINED : plain(evaluate(state, frame, step.value));
   // For a package's export, the declared type is more precise: `const context: OrderContext = RequestContext.current`.
@@ -185,6 +187,7 @@ function exitsWithoutValue(step: Step | undefined): boolean {
   );
 }
 
+/** Evaluates an expression and discards its effects. */
 export function collectValue(state: InterpreterState, frame: Frame, e: Expression): Value {
   let value: Value = UNKNOWN;
   collect(frame, () => {
@@ -196,12 +199,12 @@ export function collectValue(state: InterpreterState, frame: Frame, e: Expressio
 /** Evaluates a condition, such as whether an argument was passed. Returns null if either branch may run. */
 function testTruth(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   const given = evaluate(state, frame, test);
-  if (given === NOTHING || given === THERE) return given === THERE;
+  if (given === NOTHING || given === THERE) return given === THERE; // certainly absent, certainly present
   const flag = flagOf(state, frame, test);
   if (flag !== null) return flag;
   if (test.kind === 'name') {
     const value = nameValue(state, frame, test.name);
-    // Only what is passed as a handle or callback is decided: strings and objects are data.
+    // Only a missing value, a library handle or a callback decides the test. Strings and objects are data, which may vary.
     return value.kind === 'undefined' ||
       (value.kind === 'external' && !isEntity(state, value)) ||
       value.kind === 'function'
@@ -254,6 +257,7 @@ function runTry(state: InterpreterState, frame: Frame, step: Extract<Step, { kin
     frame.nodes.push({ kind: 'try', block, handler, finalizer });
 }
 
+/** Returns the effects of a `catch` block, run in a scope of its own. */
 function runHandler(state: InterpreterState, frame: Frame, steps: readonly Step[]): readonly Node[] {
   const scope = {
     parent: frame.scope,
@@ -276,10 +280,11 @@ export function collect(frame: Frame, work: () => void): Node[] {
   frame.nodes = inner;
   work();
   frame.nodes = outer;
-  // A list that has been pushed to has room for 17 items; most of these have one, and all are kept.
+  // Copy to save memory: after a push V8 reserves 17 slots, but most of these lists hold one node, and all stay alive.
   return inner.length === 0 ? inner : inner.slice();
 }
 
+/** Adds a branch node, unless all arms are empty. A string for `isSwitch` is the label of a block that `break label` leaves. */
 export function pushChoice(frame: Frame, arms: readonly (readonly Node[])[], isSwitch: boolean | string = false): void {
   if (arms.some((arm) => arm.length > 0))
     frame.nodes.push({ kind: 'choice', arms, ...(typeof isSwitch === 'string' ? { label: isSwitch } : { isSwitch }) });

@@ -23,6 +23,7 @@ import { typeValue } from './typing.js';
 
 const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
 
+/** One function in one calling context. `home` is the named function that a closure's code counts as part of. */
 export interface Run {
   readonly value: FunctionValue;
   readonly args: readonly Value[];
@@ -45,14 +46,14 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
     `${numberOf(fact)}${value.isBare === true ? '-' : ''}(${selfKey};${argKeys.join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
   );
   const scopes = scopesIn([value, ...args]);
-  // A closure's summary is valid until a captured variable changes. The next entry creates new closures.
+  // `shared` is the memo key. A closure's summary is valid until a captured variable changes. The next entry creates new closures.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
   const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
   const known = findMemoized(state, memory, shared);
   if (known !== undefined) return known;
-  // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
+  // A closure that captures other functions is not a recursive call: `traced('save', () => traced('notify', notify))`.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
-  // Recursion through a callback ends at the repeated call. A function that passes itself a new closure each time would never repeat.
+  // Recursion through a callback ends when the key repeats. A self-call omits its closures: a new one each time would never repeat.
   const given =
     state.caller !== null && isWithin(state, state.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
   const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run, fact, { selfKey, argKeys })}~${seen}`];
@@ -86,7 +87,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   else state.nested.set(nesting, nested);
   state.running.delete(current);
   state.caller = caller;
-  if (state.kept.changes === changes) keep(state, memory, shared, summary);
+  if (state.kept.changes === changes) keep(state, memory, shared, summary); // a run that changed the async context is not reused
   return summary;
 }
 
@@ -204,9 +205,10 @@ const CALLABLE: ReadonlySet<Value['kind']> = new Set(['function', 'instance', 'e
 
 let numbered = 0;
 
-/** Stands for a function in the key of a calling context, which is hashed on every call. */
+/** Returns a short id for a function, since the key of a calling context is hashed on every call. */
 const numberOf = oncePerObject<FunctionFact, string>(() => String((numbered += 1)));
 
+/** Interprets a function's body in a new frame, and returns its summary. */
 function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary {
   const { value } = run;
   state.budget -= 1 + fact.body.length;
@@ -243,6 +245,7 @@ function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary
   runSteps(state, frame, fact.body);
   if (frame.atEnd.length > 0)
     frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
+  // The result is the receiver's type argument, or the returned values, or else what the declared return type gives.
   const given = heldAs(state, value.self, fact.returns) ?? either(...frame.returns);
   const returned =
     given.kind === 'unknown' && fact.returns !== null ? genericResult(state, value.file, fact, run.args) : given;

@@ -5,7 +5,7 @@ import { TABLE_FIELD } from '../heuristics/databases.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
-/** A parameter of a constructor, and the field that keeps it. */
+/** The index of a constructor's table-name parameter, and the field that stores it. */
 interface Kept {
   readonly index: number;
   readonly field: string;
@@ -13,7 +13,7 @@ interface Kept {
 
 const known = new WeakMap<Program, Map<string, Kept | null>>();
 
-/** Returns the table name passed to a constructor. Each instance of a query builder has its own. */
+/** Returns the table name and its field for `new InsertQuery('orders')`, or null. Each instance of a query builder has its own table. */
 export function tableGiven(
   { program }: InterpreterState,
   ref: ClassRef,
@@ -28,7 +28,7 @@ export function tableGiven(
     : null;
 }
 
-/** `constructor(table) { this.table = table; }`, `constructor(private readonly table: string) {}` */
+/** Finds the table parameter of `constructor(table) { this.table = table; }` or `constructor(private readonly table: string) {}`. */
 function keptTable(program: Program, ref: ClassRef): Kept | null {
   const { constructorId } = program.classFact(ref);
   if (constructorId === null) return null;

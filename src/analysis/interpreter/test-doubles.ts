@@ -4,7 +4,7 @@ import { TEST_DOUBLE_METHOD } from '../heuristics/buses.js';
 import type { ClassRef, Program, Symbol } from '../symbols/program.js';
 import { isPublishByName } from './unknown-packages.js';
 
-/** Whether a class is a test double for a package's bus: its publish methods only record messages in a list. */
+/** Whether a class is a test double for `port`, a package's bus interface: its publish methods only record messages in a list. */
 export function isStandIn(
   program: Program,
   port: Extract<Symbol, { kind: 'external' }>,
@@ -28,6 +28,7 @@ export function isStandIn(
   );
 }
 
+/** Whether an expression is a call that may really send: any but a recording call, such as `sent.push(…)`, or `Promise.resolve()`. */
 function reachesOut(e: Expression): boolean {
   if (e.kind !== 'call') return false;
   const { callee } = e;

@@ -1,3 +1,4 @@
+// Recognises transaction handles (values such as `tx`, through which writes join a transaction), and amends writes already recorded.
 import type { Node, TransactionRef, WriteEffect } from '../domain/effects.js';
 import { alternatives, type Value } from '../domain/values.js';
 import { OPTIONS_ARGUMENT } from '../heuristics/databases.js';
@@ -23,7 +24,7 @@ export function joinedTransaction(call: Call, property: string | null): Joined |
   const handle = given.find(isHandle);
   if (handle !== undefined)
     return { transaction: handle.transaction, isHandedIn: handle.isUncertain || isOnlyDeclared(handle.transaction) };
-  // A handle that comes from somewhere may be of an open transaction.
+  // A value of unknown origin in the option may be the handle of a caller's open transaction.
   const mayBeHandle = (value: Value): boolean =>
     value.kind === 'unknown' || value.kind === 'external' || value.kind === 'symbol';
   return property !== null && (given.some(mayBeHandle) || isGivenOptions(call))
@@ -37,7 +38,7 @@ function isGivenOptions({ fact, args }: Call): boolean {
   return last?.kind === 'name' && OPTIONS_ARGUMENT.test(last.name) && args.at(-1)?.kind === 'unknown';
 }
 
-/** Whether all that is known of a handle is its declared type: whoever made it may have opened it. */
+/** Whether a query runner is known only by its declared type, which an empty span marks. Its creator may have opened a transaction. */
 export function isOnlyDeclared(ref: TransactionRef): boolean {
   return ref.kind === 'runner' && ref.transaction.site.span.end === 0;
 }
@@ -48,6 +49,7 @@ function isHandle(value: Value): value is Extract<Value, { kind: 'external' }> {
 
 /** Whether a value is or contains a transaction handle, so that a callee can join. A row read or written in the transaction does not count. */
 export function holdsHandle(state: InterpreterState, given: Value): boolean {
+  // `database` is the pseudo-module of plain rows. An instance has `connections` if it was constructed with, or assigned, a handle.
   const isOne = (value: Value): boolean =>
     isHandle(value) &&
     value.isRow !== true &&
@@ -88,7 +90,7 @@ function changeWrite(
   changes: Partial<WriteEffect>,
 ): WriteEffect {
   const index = frame.nodes.findLastIndex((node) => awaitedNode(node) === write);
-  if (index < 0) return write; // made by another function: its summary is shared
+  if (index < 0) return write; // another function's write: its summary is shared, so it must not change
   const changed: WriteEffect = { ...write, ...changes };
   frame.nodes[index] = place(frame.nodes[index] as Node, changed);
   return changed;

@@ -5,7 +5,7 @@ import { spanOf } from '../symbols/keys.js';
 import type { Frame } from './state.js';
 
 /**
- * Filters the possible callees of `transactions.run(async () => …)`. If some open a transaction, drops those that only run the callback:
+ * Filters the effects (`bodies`) of the possible callees of `transactions.run(async () => …)`. If some open a transaction, drops those that only run the callback:
  * they are test doubles, or are passed to the callback inside an open transaction.
  */
 export function withoutStandIns(
@@ -18,7 +18,7 @@ export function withoutStandIns(
   return bodies.filter((body) => hasKind(kindsIn(body), 'transaction') || !onlyDoes(body, work));
 }
 
-/** Whether nodes have no effects but those of functions that were given. */
+/** Whether all effects in the nodes come from the callbacks at the spans in `work`. */
 function onlyDoes(nodes: readonly Node[], work: readonly Span[]): boolean {
   return nodes.every((node) => {
     if (

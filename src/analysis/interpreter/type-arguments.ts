@@ -1,15 +1,16 @@
+// Tracks the type arguments of generic instances. An instance's `holds` lists their values: an order for `Result<Order>`.
 import type { TypeFact } from '../../ir/facts.js';
 import { alternatives, union, type InstanceValue, type Value } from '../domain/values.js';
 import type { InterpreterState } from './state.js';
 import { typeValue } from './typing.js';
 
-/** A type expression and the file in which its names resolve. Its user may supply type arguments. */
+/** A type expression and the file in which its names resolve. An alias's type arguments may come from another file. */
 interface Written {
   readonly file: string;
   readonly type: TypeFact;
 }
 
-/** How deep types may lie within each other: `Promise<Either<Failure, Result<Order>>>`. */
+/** Maximum nesting depth of types: `Promise<Either<Failure, Result<Order>>>`. */
 const DEEPEST = 4;
 
 /** Attaches the declared type arguments to a returned generic instance: `Promise<Result<Order>>` holds an order, whatever other `Result`s hold. */
@@ -33,11 +34,12 @@ export function madeToHold(state: InterpreterState, file: string, made: Value, t
   const givesByName = methods.some(({ id }) => {
     const { returns } = state.program.functionFact(made.ref.file, id);
     const type = returns?.name === 'Promise' ? returns.args[0] : returns;
-    return type?.kind === 'keyed' && typeParameters.includes(type.args[0]?.name ?? '');
+    return type?.kind === 'keyed' && typeParameters.includes(type.args[0]?.name ?? ''); // `get<K>(key: K): T[K]`
   });
   return givesByName ? { ...made, holds: typeArgs.map((type) => typeValue(state, file, type)) } : made;
 }
 
+/** Whether a value is an instance of a generic class whose type arguments are not attached yet. */
 function isContainer(state: InterpreterState, value: Value): value is InstanceValue {
   return (
     value.kind === 'instance' &&
@@ -82,7 +84,7 @@ export function heldAs(state: InterpreterState, self: Value, type: TypeFact | nu
   return held === undefined || held.kind === 'unknown' ? null : held;
 }
 
-/** The same for a field by its name. */
+/** Returns the value of a field whose type is a type parameter of the instance's class, `value: T`, or else null. */
 export function heldField(state: InterpreterState, self: InstanceValue, name: string): Value | null {
   if (self.holds === undefined) return null;
   const { fields, constructorId } = state.program.classFact(self.ref);

@@ -59,6 +59,7 @@ function isOneOrMany(state: InterpreterState, frame: Frame, index: number): bool
   );
 }
 
+/** Whether every named type in the declaration of the parameter at `index` resolves. */
 function isKnownType(state: InterpreterState, frame: Frame, index: number): boolean {
   return partsOfType(state, frame, index).every(
     (part) => part.kind !== 'reference' || typeValue(state, frame.file, part).kind !== 'unknown',

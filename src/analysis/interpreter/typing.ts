@@ -1,3 +1,4 @@
+// Turns declared types into abstract values: `Pool` gives a library object, and an interface gives the project's implementations.
 import { ANY_FIELD, type FileFacts, type MemberFact, type TypeFact } from '../../ir/facts.js';
 import {
   alternatives,
@@ -21,7 +22,7 @@ import { homeOf, transactionAt, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 import { isStandIn } from './test-doubles.js';
 
-/** Types that are seen through to their first argument. */
+/** Wrapper types that evaluate to their first type argument: `Promise<Order>` is `Order`. */
 const TRANSPARENT = new Set([
   'Promise',
   'PromiseLike',
@@ -38,13 +39,13 @@ const TRANSPARENT = new Set([
   'Effect',
   'Effect.Effect',
 ]);
-/** Packages with types of those names. */
+/** Packages that export some of the `TRANSPARENT` types. */
 const SEEN_THROUGH = new Set(['rxjs', 'effect']);
-/** Types that are what a function gives: `ReturnType<typeof createContext>`. */
+/** Types that stand for a function's result: `ReturnType<typeof createContext>`. */
 const RESULTS = new Set(['ReturnType', 'inferAsyncReturnType']);
 const COLLECTIONS = new Set(['Array', 'ReadonlyArray', 'Set', 'Iterable', 'AsyncIterable']);
 export const MAPS = new Set(['Map', 'ReadonlyMap', 'WeakMap']);
-/** Classes of the language and of Node. */
+/** Built-in classes of JavaScript and Node. Their value is `OF_THE_LANGUAGE`: unknown, but from no package and not from the project. */
 const LANGUAGE = new Set([
   'WeakSet',
   'Date',
@@ -126,7 +127,7 @@ export function symbolOf({ program }: InterpreterState, file: string, { module, 
   return module === undefined ? program.lookup(file, name) : program.exportOfModule(file, module, name);
 }
 
-/** What a dotted name stands for, `services.db`: of a variable, its member. */
+/** Returns the value of the name in `typeof services.db`: a symbol, or else a member of a variable. */
 function valueNamed(state: InterpreterState, file: string, name: string): Value {
   const symbol = state.program.lookup(file, name);
   const dot = name.lastIndexOf('.');
@@ -139,7 +140,7 @@ function memberOf(state: InterpreterState, file: string, value: Value, name: str
   return union(...alternatives(value).map((each) => memberValue(state, moduleFrame(state, file), each, name)));
 }
 
-/** `Services['db']`, and what a transaction gives its callback: `Parameters<Parameters<Database['transaction']>[0]>[0]`. */
+/** Evaluates `Services['db']`, or the handle that a transaction passes to its callback: `Parameters<Parameters<Database['transaction']>[0]>[0]`. */
 function memberOfType(state: InterpreterState, file: string, { name, args: [of] }: TypeFact, depth: number): Value {
   const fn = parametersOf(of);
   if (fn === undefined) return memberOf(state, file, typeValue(state, file, of ?? null, depth + 1), name);
@@ -160,6 +161,7 @@ function given(
   depth: number,
 ): Value {
   if (fn === undefined || depth > DEEPEST) return UNKNOWN;
+  // In a function type, `args[0]` is the return type and the parameters follow.
   if (fn.kind === 'function') return typeValue(state, file, fn.args[index + 1] ?? null, depth + 1);
   // `{ fetch(request, env) {…} } satisfies ExportedHandler<Env>`
   const [of, member] = fn.kind === 'member' ? [fn.args[0], `.${fn.name}`] : [fn, ''];
@@ -202,6 +204,7 @@ export function aliasOf(
   return state.program.facts(file).aliases.find((candidate) => candidate.name === name);
 }
 
+/** Returns `F` for the type `Parameters<F>`. */
 function parametersOf(type: TypeFact | undefined): TypeFact | undefined {
   return type?.kind === 'reference' && type.name === 'Parameters' ? type.args[0] : undefined;
 }
@@ -212,7 +215,7 @@ function resultOf(state: InterpreterState, fn: Value): Value {
   const made = fn.kind === 'symbol' ? state.catalog.result(`${fn.module}:${fn.name}`) : undefined;
   if (made !== undefined) return yieldValue(made, null, []);
   if (fn.kind !== 'function') return UNKNOWN;
-  // Of a function that says it gives what it gives itself, its own code is all that tells: `function retry(): ReturnType<typeof retry>`.
+  // A return type may refer to its own function, and then only the body gives the result: `function retry(): ReturnType<typeof retry>`.
   const key = `=>${functionKey(fn.file, fn.id)}`;
   if (state.running.has(key)) return UNKNOWN;
   state.running.add(key);
@@ -292,7 +295,7 @@ function givenByAlias(
   return of === undefined ? null : maker(typeValue(state, file, of, depth + 1));
 }
 
-/** A class may implement what an alias stands for, `type Bus = Pick<Client, 'publish'> & Closable`; else it is that type. */
+/** Returns the classes or objects that implement an alias, `type Bus = Pick<Client, 'publish'> & Closable`, or else the aliased type's value. */
 function aliasValue(state: InterpreterState, symbol: TypeSymbol, depth: number): Value {
   const implemented = instancesOf(state, symbol);
   if (implemented.kind !== 'unknown') return implemented;
@@ -321,11 +324,12 @@ function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'ext
   return implemented.kind === 'unknown' ? null : implemented;
 }
 
+/** Returns an interface's implementations (classes, object literals, factory results), or else a value built from its bases and members. */
 function interfaceValue(state: InterpreterState, symbol: TypeSymbol, depth: number): Value {
   const fact = state.program.interfaceFact(symbol.file, symbol.name);
   const made = (): Value => madeObjects(state, symbol, fact?.members ?? []);
   const implemented = instancesOf(state, symbol);
-  // Beside a class, a function may make one: `isLoud ? createVoice() : new Silence()`.
+  // A factory may implement the interface as well as a class: `isLoud ? createVoice() : new Silence()`.
   if (implemented.kind !== 'unknown') return union(implemented, made());
   const bases = (fact?.bases ?? []).map((base) => typeValue(state, symbol.file, base, depth + 1));
   const own = (): Value =>
@@ -341,7 +345,7 @@ function interfaceValue(state: InterpreterState, symbol: TypeSymbol, depth: numb
     : own();
 }
 
-/** What an interface adds to the one that it extends: `interface SignedIn extends Context { orders: Orders }`. */
+/** Returns a base type's value with the members that an interface adds: `interface SignedIn extends Context { orders: Orders }`. */
 function withMembers(base: Value, own: Value): Value {
   if (own.kind !== 'object') return base;
   if (base.kind === 'object') return { ...base, fields: new Map([...base.fields, ...own.fields]) };
@@ -420,12 +424,12 @@ export function withTypeArgs(
     const whole = typeValue(state, file, args[argument] ?? null, depth + 1);
     const told = property === null ? whole : memberOf(state, file, whole, property);
     if (name !== '' && told.kind !== 'unknown') extra.set(name, told);
-    if (name === '' && told.kind === 'object') for (const [own, field] of told.fields) extra.set(own, field);
+    if (name === '' && told.kind === 'object') for (const [own, field] of told.fields) extra.set(own, field); // `''`: add all its members
   }
   return extra.size === 0 ? value : { ...value, extra };
 }
 
-/** A query runner that is only declared: within a file, all of them count as the same. */
+/** Gives a declared query runner its transaction. The empty span marks it as only declared, so all of them in a file count as one. */
 function withDeclaredRunner(state: InterpreterState, file: string, value: ExternalValue): ExternalValue {
   if (!state.catalog.opensByCall(`${value.module}:${value.type}`)) return value;
   return {
@@ -441,11 +445,12 @@ function withDeclaredRunner(state: InterpreterState, file: string, value: Extern
   };
 }
 
+/** Returns the entity that a type argument names: `Order` for `Repository<Order>`. */
 function targetName(state: InterpreterState, file: string, type: TypeFact | undefined): string | null {
   if (type?.kind !== 'reference') return null;
   const symbol = state.program.lookup(file, type.name);
   if (symbol?.kind === 'class') return state.program.classFact(symbol).name;
-  // `Collection<Document>`: a type of the driver's own says nothing.
+  // `Collection<Document>`: the driver's own type names no entity.
   const isOfDriver = symbol?.kind === 'external' && state.catalog.isStore(symbol.module);
   return symbol === null || isOfDriver ? null : (type.name.split('.').at(-1) ?? null);
 }

@@ -1,3 +1,4 @@
+// Guesses from names what a "foreign" package, one without an adapter, does.
 import { harmless } from '../../adapters/harmless.js';
 import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -21,7 +22,7 @@ import type { ClassRef, Program } from '../symbols/program.js';
 import { isCalledAnywhere } from './call-sites.js';
 import type { InterpreterState } from './state.js';
 
-/** `Util.Kafka` of `@acme/service-kit` → the words util, kafka, acme, service, kit. */
+/** Joins names in kebab case: `Util.Kafka` and `@acme/service-kit` give the words util, kafka, acme, service, kit. */
 function wordsOf(names: readonly string[]): string {
   return names
     .join(' ')
@@ -30,7 +31,7 @@ function wordsOf(names: readonly string[]): string {
     .toLowerCase();
 }
 
-/** Whether the names of a package and of a call say that it publishes. */
+/** Whether a call looks like a publish, by its name and by `names`: the package's, then its export's. In a "messaging" package, `send` may be mail. */
 export function isPublishByName(names: readonly string[], call: string): boolean {
   const words = wordsOf(names);
   const buses = words.split('-').filter((word) => BUS_PACKAGE_WORD.test(word));
@@ -51,7 +52,7 @@ export function isOfBus(exported: string, call: string): boolean {
   return BUS_PACKAGE_WORD.test(name.toLowerCase()) && !BUS_UPKEEP_METHOD.test(call);
 }
 
-/** Whether the names of a package say that it stores what a service keeps. */
+/** Whether a package's names suggest a database or an event store. */
 export function isStoreByName(names: readonly string[]): boolean {
   const words = wordsOf(names);
   return (
@@ -79,7 +80,7 @@ export function foreignBase(
 
 const usedAsAggregate = new WeakMap<Program, Map<string, boolean>>();
 
-/** Whether classes apply events to themselves by what they extend, `this.apply(new OrderPlaced())`, and somebody connects such objects to a publisher. */
+/** Whether a subclass of this base calls `this.apply(new OrderPlaced())`, and the project calls `mergeObjectContext` to connect a publisher. */
 function isUsedAsAggregate(state: InterpreterState, module: string, name: string): boolean {
   const { program } = state;
   if (!isCalledAnywhere(state, '.mergeObjectContext')) return false;
@@ -116,7 +117,7 @@ export function foreignHandle(state: InterpreterState, module: string, name: str
 
 /** Returns an unknown value, tagged with its package if that has no adapter or stores no data. A row's content gets no tag. */
 export function unknownOf(state: InterpreterState, module: string): Value {
-  if (module === 'database') return UNKNOWN;
+  if (module === 'database') return UNKNOWN; // the pseudo-module of plain rows
   return state.catalog.isForeign(module) || state.catalog.isOnlyBus(module) || module in harmless
     ? { kind: 'unknown', foreign: module }
     : UNKNOWN;

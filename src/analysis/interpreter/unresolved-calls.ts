@@ -1,3 +1,4 @@
+// Adds `doubt` nodes: calls that could not be followed, and that may write or publish.
 import type { FunctionFact } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import type { DoubtEffect } from '../domain/effects.js';
@@ -10,7 +11,7 @@ import { methodOf } from './members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { pushUnreadValue } from './unread-calls.js';
 
-/** Records a possible effect for a computed method name on a store or a bus. */
+/** Records a possible effect for a computed method name on a database client or a bus: `client[method](…)`. */
 export function noteComputed(state: InterpreterState, frame: Frame, object: Value, call: Call): void {
   for (const value of alternatives(object)) {
     pushUnreadValue(state, frame, { call, value });
@@ -25,7 +26,7 @@ export function noteComputed(state: InterpreterState, frame: Frame, object: Valu
 }
 
 /**
- * Records a possible effect for the receiver's classes that were not followed. A call whose result is used without an
+ * Records a possible effect for the receiver's classes that were left out of `followed`. A call whose result is used without an
  * `await` is taken to only read.
  */
 export function noteLeftOut(
@@ -48,7 +49,7 @@ export function noteLeftOut(
   );
 }
 
-/** Adds a call that is unresolved if one of these functions turns out to write or publish. */
+/** Adds a possible write or publish, which counts only if one of the unfollowed functions in `leftOut` turns out to have that effect. */
 export function pushLeftOut(
   frame: Frame,
   { method, fact }: Call,
@@ -74,6 +75,7 @@ export function noteUnknownSql(frame: Frame, call: Call): void {
   pushDoubt(frame, call, 'write', call.method ?? 'query');
 }
 
+/** Adds a possible write or publish, displayed as `name(…)`. With `isTold`, it is reported even if no write is near. */
 export function pushDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], name: string, isTold = false): void {
   const { line, awaited } = call.fact;
   frame.nodes.push({

@@ -13,7 +13,7 @@ export function asObject(state: InterpreterState, value: Value): Value {
   };
 }
 
-/** The names that a file exports, those of `export * from` among them. */
+/** Returns the names that a file exports, including those of `export * from`. */
 function exportedNames(
   { program }: Pick<InterpreterState, 'program'>,
   file: string,
@@ -23,7 +23,7 @@ function exportedNames(
   seen.add(file);
   return new Set(
     program.facts(file).exports.flatMap(({ name, module }) => {
-      if (name !== '*') return name === '*default' ? [] : [name];
+      if (name !== '*') return name === '*default' ? [] : [name]; // `*default` is `module.exports` as a whole
       const from = module === null ? null : program.moduleOf(file, module);
       return from?.kind === 'namespace'
         ? [...exportedNames({ program }, from.file, seen)].filter((each) => each !== 'default')

@@ -1,3 +1,4 @@
+// Moves a publish from the call that adds it to a batch, `pipeline.publish(…)`, to the later call that sends the batch, `pipeline.exec()`.
 import type { Expression } from '../../../ir/facts.js';
 import { childrenOf, type Node } from '../../domain/effects.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -8,6 +9,7 @@ import { isReplaced } from '../../symbols/assignments.js';
 /** Batched publishes, keyed by the initializer of the variable that holds the batch. */
 const heldBy = new WeakMap<Expression, WeakSet<Node>>();
 
+/** Returns the initializer of the variable that the call is made on, which identifies the batch. */
 function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
   return receiver?.kind === 'name' ? definitionOf(scope, receiver.name) : null;
 }

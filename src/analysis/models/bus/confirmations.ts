@@ -5,7 +5,7 @@ import type { Call } from '../../interpreter/calls.js';
 
 /** Whether a publish that returns no promise is waited for: by a later `await channel.waitForConfirms()`, or by an awaited promise around its callback. */
 export function isConfirmed({ functions }: FileFacts, { confirmedBy }: PublishMatcher, call: Call): boolean {
-  if (confirmedBy === undefined) return false;
+  if (confirmedBy === undefined) return false; // the adapter names no method such as `waitForConfirms`
   const { start, end } = call.fact;
   const hasCallback = call.fact.args.at(-1)?.kind === 'function';
   const confirms = ({ body }: FunctionFact): boolean => {

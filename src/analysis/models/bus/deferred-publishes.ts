@@ -1,3 +1,4 @@
+// Models buffered events: one function runs `pending.push(event)`, and a timer or an end-of-request hook publishes the list later.
 import type { FunctionRef } from '../../../core/finding.js';
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { apart, isFilled, listOf, putInto, type KeptList } from '../../domain/lists.js';
@@ -13,11 +14,11 @@ import { busState } from './state.js';
 /** A function that runs later and publishes the contents of a list. */
 interface Teller {
   readonly value: FunctionValue;
-  /** It runs at the end of the request that owns the list. */
+  /** True if it runs at the end of the request that owns the list; false if a timer runs it. */
   readonly isBehind: boolean;
 }
 
-/** The deferred publisher of each list. */
+/** The deferred publisher of each `KeptList`, a list that outlives a call, as in a field or a module variable. */
 export type Tellers = ReadonlyMap<KeptList, Teller>;
 
 interface Ran {
@@ -25,10 +26,10 @@ interface Ran {
   readonly summary: Summary;
 }
 
-/** The calls that stand for what is published when the request has ended. */
+/** The call nodes that `pushLater` added for publishes at the end of a request. */
 const sentAtEnd = new WeakSet<Node>();
 
-/** Such a call is shown where the message is put into the list, but also follows the writes after that place. */
+/** Marks a write as committed before an end-of-request publish. The publish's node is at the `push`, so a later write only seems to follow it. */
 export function withLateSend(pair: Pair): Pair {
   const { order, write, publish } = pair;
   const isLate = order === 'after' && write.effect.awaited && write.transaction === null;
@@ -37,7 +38,7 @@ export function withLateSend(pair: Pair): Pair {
     : pair;
 }
 
-/** Records a timer's callbacks and the function that sets it, since their effects may occur at any time. */
+/** Records a timer's callbacks and the function that starts the timer, since their effects may occur at any time. */
 export function noteTimed(state: InterpreterState, { home }: Frame, { args: [given] }: Call): void {
   const { timed } = busState(state);
   const { program } = state;
@@ -50,7 +51,7 @@ export function noteTimed(state: InterpreterState, { home }: Frame, { args: [giv
 /**
  * Finds the functions that later publish what others add to a list: a timer (`setInterval(flush, 1000)`, where `flush` empties the list),
  * a middleware or hook (`await next(); for (const event of ctx.events) …`), or a listener to the end of the response.
- * One that also writes is a handler of its own. Call this after all functions are summarized.
+ * A function that also writes is skipped, as a handler of its own. Call this after all functions are summarized.
  */
 export function findDeferredPublishers(
   state: InterpreterState,
@@ -86,7 +87,7 @@ export function addsToDeferredList(state: InterpreterState, { lists }: Summary):
   return lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && tellers.has(list));
 }
 
-/** Adds the later publish of the items that a call puts into a list. They stay there if the caller fails, so a timer's publish counts as made here. */
+/** Adds the later publish of the items that a call puts into a list. The items stay if the caller fails, so a timer's publish counts as made here. */
 export function pushDeferredPublish(
   state: InterpreterState,
   frame: Frame,
@@ -95,11 +96,12 @@ export function pushDeferredPublish(
 ): void {
   const kept = listOf(state.lists, list);
   const teller = kept === undefined ? undefined : busState(state).tellers.get(kept);
-  // What is put there in a `catch` is what could not be sent at once.
+  // Items added in a `catch` are messages whose direct send has failed.
   if (kept === undefined || teller === undefined || isCaught(frame.scope)) return;
   const { value, isBehind } = teller;
   const own = state.program.functionFact(value.file, value.id);
   const ref = functionRef(state, value.file, own);
+  // Summarize the publisher with these items in the list. `apart` keeps that change out of the current run.
   const body = apart(state.lists, (): readonly Node[] => {
     putInto(state.lists, { kind: 'array', items: kept.items }, args);
     return summarizeFunction(state, {

@@ -11,7 +11,7 @@ export interface Forwarded {
   readonly call: Span;
 }
 
-/** Returns the functions that a bus's callback calls through a parameter of a function around it. */
+/** Returns the captured parameters that a bus's callback calls: `handle` in `(queue, handle) => channel.consume(queue, (m) => handle(m))`. */
 export function forwardedBy({ program }: InterpreterState, { file, id, scope }: FunctionValue): readonly Forwarded[] {
   const found: Forwarded[] = [];
   if (scope === null) return found;

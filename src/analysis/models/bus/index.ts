@@ -4,13 +4,13 @@ import { eventSource, noteOwnListener, toldBy } from './project-buses.js';
 import { pushOwnPublish, takesPart } from './publishes.js';
 import { noteLoop } from './subscriptions.js';
 
-/** Buses that the project implements itself, and loops that consume a subscription. */
+/** Adds a publish when a call enters a bus that the project implements itself, and records loops that consume a subscription. */
 export const busModel: Model = {
   enter(state, frame, fn, call) {
     const fact = state.program.functionFact(fn.file, fn.id);
     const event = eventSource(state.program.facts(fn.file), fact);
-    const bound = fn.preset?.length ?? 0;
-    const isOwnBus = event !== null && (event.parameter ?? bound) >= bound;
+    const bound = fn.preset?.length ?? 0; // the number of arguments fixed by `bind`
+    const isOwnBus = event !== null && (event.parameter ?? bound) >= bound; // the event must not be a bound argument
     if (isOwnBus) {
       const { name } = functionRef(state, fn.file, fact);
       pushOwnPublish(state, frame, name, toldBy(state, frame, event, call, fn), takesPart(state, call));

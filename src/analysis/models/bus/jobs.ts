@@ -7,7 +7,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 import { UNKNOWN_ROUTE } from './publishes.js';
 
-/** Returns the transaction passed to a database-backed queue: as a handle, or as a function or object that runs SQL through one. */
+/** Returns the transaction in an option of a database-backed queue, `send(name, data, { db })`: a handle, or a function or object that uses one. */
 export function jobTransaction(
   state: InterpreterState,
   call: Pick<Call, 'args'>,
@@ -34,7 +34,7 @@ function transactionBehind(state: InterpreterState, value: Value): TransactionRe
     .find((ref) => ref !== undefined);
 }
 
-/** The transaction of a handle that a closure takes from the code around it. */
+/** Returns the transaction of a handle that a closure captures: `(sql) => tx.query(sql)`. */
 function handleUsedBy(state: InterpreterState, fn: FunctionValue): TransactionRef | undefined {
   const names = new Set<string>();
   visitSteps(state.program.functionFact(fn.file, fn.id).body, (e) => {
@@ -80,7 +80,7 @@ export function pushJob(
   });
 }
 
-/** The task that a job is for: a literal in the SQL, or the value of its parameter. */
+/** Returns the job's task name: the literal in `add_job('send_mail', …)`, or the value bound to `$1` in `add_job($1, …)`. */
 function taskOf({ name }: JobFunction, sql: string, { args }: Call): string | null {
   const behind = sql.slice(sql.toLowerCase().indexOf(name) + name.length);
   const [, literal, parameter] =

@@ -5,9 +5,9 @@ import { busState } from './state.js';
 /** A listener on an in-process bus. The name of its event may be unknown. */
 export interface InProcessListener {
   readonly bus: string;
-  readonly destination: string | null;
-  readonly emitter: Emitter;
-  readonly listener: string;
+  readonly destination: string | null; // the event's name
+  readonly emitter: Emitter; // which instance of the bus
+  readonly listener: string; // a function's key, `UNKNOWN_LISTENER`, or a file name plus `RESOLVER`
 }
 
 export function addListener(state: InterpreterState, heard: InProcessListener): void {

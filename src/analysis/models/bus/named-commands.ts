@@ -13,6 +13,7 @@ interface Part {
 /** Adds the publishes of a call that takes command names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
 export function pushNamedCommands(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
   const type = `${receiver.module}:${receiver.type}`;
+  // `spelled` lists the methods that take command names.
   if (state.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;
   for (const [name, ...parts] of commandsIn(
     call.args.map((value, index) => ({ value, written: call.fact.args[index] ?? null })),

@@ -1,3 +1,4 @@
+// Recognises hand-written in-process buses by their syntax: `publish(event) { for (const listener of this.listeners) listener(event); }`.
 import type { Expression, FileFacts, FunctionFact, Step } from '../../../ir/facts.js';
 import { allSteps, boundNames, visitSteps } from '../../../ir/visit.js';
 import { UNKNOWN, type FunctionValue } from '../../domain/values.js';
@@ -29,7 +30,7 @@ const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'val
 export interface EventSource {
   /** The index of the parameter that is or contains the event; null if the bus stored the event. */
   readonly parameter: number | null;
-  /** The property path from that parameter, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Null if it is no plain path. */
+  /** The property path from that parameter, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Empty for the parameter itself; null if computed. */
   readonly path: readonly string[] | null;
   /** The event is an item of that list. */
   readonly isItem?: boolean;
@@ -41,13 +42,13 @@ interface OwnBus {
   readonly deliveries: ReadonlyMap<Expression, readonly (string | undefined)[]>;
 }
 
-/** What names mean in a bus, or in a helper of it. */
+/** The roles of the variables in a bus's publish function, or in a helper that it calls. */
 interface Names {
-  /** Its parameters. */
+  /** The function's parameters. */
   readonly own: readonly string[];
   /** The source of each variable that holds an argument, a stored value or one of their items: `for (const event of events)`. */
   readonly given: Map<string, EventSource>;
-  readonly listeners: Set<string>;
+  readonly listeners: Set<string>; // variables that iterate over the bus's own lists
 }
 
 const known = new WeakMap<FunctionFact, OwnBus | null>();
@@ -62,7 +63,7 @@ export function eventSource(facts: FileFacts, fact: FunctionFact): EventSource |
   return ownBus(facts, fact)?.event ?? null;
 }
 
-/** Returns the call with its arguments reduced to what is published: those up to the event, or the events in an argument or in the bus. */
+/** Returns the call with its arguments reduced to what is published: those up to the event, or the list of events in an argument or in the bus. */
 export function toldBy(
   state: InterpreterState,
   frame: Frame,
@@ -131,6 +132,7 @@ function hasBusName({ classes }: FileFacts, { name, classId }: FunctionFact): bo
   );
 }
 
+/** Searches a function, its closures and its helpers for deliveries: calls that pass an event to a listener. Null if there are none. */
 function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   if (!hasBusName(facts, fact)) return null;
   const seen = new Set<FunctionFact>([fact]);
@@ -256,7 +258,7 @@ function namesOf(
   );
 }
 
-/** Notes what the names stand for that a step binds: `for (const event of aggregate.events)`, `const events = this.queue`. */
+/** Records the roles of the variables that a statement declares: `for (const event of aggregate.events)`, `const events = this.queue`. */
 function nameParts(step: Step, names: Names): void {
   if (step.kind === 'loop' && step.binding !== null && step.over !== null)
     for (const name of boundNames(step.binding)) addItem(name, step.over, names);
@@ -324,7 +326,7 @@ function sourceOf(e: Expression, given: Names['given']): EventSource | undefined
   }
 }
 
-/** Another method of the class of a bus that it calls, `this.deliver(handler, event)`, or a function beside it, in its module or in the function that makes the bus. */
+/** Resolves a callee to a helper of the bus: a method of its class, `this.deliver(handler, event)`, or a function of its module or factory. */
 function helperOf(
   { classes, declarations, functions }: FileFacts,
   { classId, parent }: FunctionFact,
@@ -368,7 +370,7 @@ function namesIn(helper: FunctionFact, args: readonly Expression[], { given, lis
   return inner;
 }
 
-/** Functions that a call runs for each event of a list that the bus is given: `events.forEach((event) => …)`. */
+/** Returns the callbacks that iterate over events passed to the bus: `events.forEach((event) => …)`. */
 function givenEvents(
   facts: FileFacts,
   { callee, args }: Extract<Expression, { kind: 'call' }>,
@@ -397,7 +399,7 @@ function innermostOf(
     : null;
 }
 
-/** Functions that a call runs for each item of a list that is not given to the bus itself. */
+/** Returns the callbacks that iterate over one of the bus's own lists: `this.listeners.forEach((listener) => …)`. */
 function givenItems(
   facts: FileFacts,
   { callee, args }: Extract<Expression, { kind: 'call' }>,
@@ -407,7 +409,7 @@ function givenItems(
   return args.flatMap((arg) => (arg.kind === 'function' ? [facts.functions[arg.id] as FunctionFact] : []));
 }
 
-/** Whether a list is not one of the parameters, nor a part of one: `aggregate.events` are no listeners. */
+/** Whether a list belongs to the bus, and not to a parameter: `this.listeners`, but not `aggregate.events`. */
 function isOwn(list: Expression, parameters: readonly string[]): boolean {
   if (list.kind === 'name') return !parameters.includes(list.name);
   if (list.kind === 'member' || list.kind === 'index') return isOwn(list.object, parameters);

@@ -8,8 +8,9 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 
 /** Passes the event to the custom publisher that the project assigned to a bus: `eventBus.publisher = new KafkaPublisher()`. */
 export function callOwnPublisher(state: InterpreterState, frame: Frame, { through }: PublishMatcher, call: Call): void {
-  const method = through?.calls[call.method as string];
+  const method = through?.calls[call.method as string]; // the custom publisher's method for this method of the bus
   if (through === undefined || method === undefined) return;
+  // The adapter's `through` names the type (`on`) and the property (`member`) to which the project assigns its publisher.
   for (const own of alternatives(extensionOf(state, { file: frame.file, type: through.on, name: through.member }))) {
     const fn = own.kind === 'instance' ? memberValue(state, frame, own, method) : own;
     if (fn.kind === 'function') invoke(state, frame, fn, call, false);

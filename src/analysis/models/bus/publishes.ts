@@ -38,7 +38,7 @@ export const UNKNOWN_ROUTE: PublishRoute = {
   queue: null,
 };
 
-/** A call that an adapter knows as a publish or a request. */
+/** Adds a publish effect for each destination of a library call such as `producer.send(…)`. `matcher` is the adapter's description of the call. */
 export function pushPublish(
   state: InterpreterState,
   frame: Frame,
@@ -46,10 +46,11 @@ export function pushPublish(
   receiver: ExternalValue,
   call: Call,
 ): void {
+  // Skip calls that reach no service: an SMS (`unless`), another URL (`only`), an aggregate that no publisher is connected to (`connectedBy`).
   if (matcher.unless !== undefined && (isGiven(call, matcher.unless) || isNamed(frame, call, matcher.unless))) return;
   if (matcher.only !== undefined && !matchesOnlyPattern(matcher.only, call)) return;
   if (matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
-  const isNoted = matcher.tellsNoted?.includes(call.method as string) === true;
+  const isNoted = matcher.tellsNoted?.includes(call.method as string) === true; // `aggregate.commit()` publishes recorded events
   if (isNoted && !mayNote(state, receiver)) return;
   const body = bodyOf(frame, matcher.message, call);
   const parameter = body === null ? null : parameterBehind(frame.scope, body);
@@ -60,6 +61,7 @@ export function pushPublish(
   // An aggregate's recorded events go to the global bus.
   const emitter = matcher.transport === 'in-process' && !isNoted ? emitterOf(state, receiver) : undefined;
   const isSignal = matcher.effect === 'signal';
+  // The destination that the receiver implies: its emitter, its class, or the queue or topic that it was created for.
   const made = isSignal
     ? (emitter?.[0] ?? null)
     : matcher.isOfClass === true
@@ -80,7 +82,7 @@ export function pushPublish(
           : passed === null
             ? []
             : classNames(state, passed);
-  const isReply = matcher.effect === 'request';
+  const isReply = matcher.effect === 'request'; // the call expects a reply
   const isHook = matcher.transport === 'in-process' && takesPart(state, call);
   const isScheduled =
     matcher.repeats !== undefined &&
@@ -93,9 +95,9 @@ export function pushPublish(
   const isReceived = isUnchanged || (hasReceivedBody && isNamedRetry(frame, call, state.disabledHeuristics));
   const isRetry = isReceived && isCaught(frame.scope);
   const isDropped = call.fact.discarded && !(matcher.isCall === true && call.fact.awaited);
-  const isUnheard = isDropped && !onlyAsks(destinations[0] ?? null, state.disabledHeuristics);
+  const isUnheard = isDropped && !onlyAsks(destinations[0] ?? null, state.disabledHeuristics); // a command: the reply is ignored
   const asks = setsReplyAddress(frame, matcher, call);
-  const isCold = matcher.isCold === true && call.fact.taken !== true;
+  const isCold = matcher.isCold === true && call.fact.taken !== true; // an observable that nobody subscribes to here
   const isUnsent = isCold && call.fact.discarded;
   const effect: PublishEffect = {
     kind: 'publish',
@@ -154,7 +156,7 @@ export function pushPublish(
   );
 }
 
-/** `this.emit('opened')`, under a name that the class itself gives. */
+/** Whether an object emits an event on itself, under a constant name that is not a variable: `this.emit('opened')`. */
 function isOfItself({
   receiver,
   args: [name],
@@ -165,12 +167,12 @@ function isOfItself({
   return receiver?.kind === 'this' && name?.kind === 'string' && written?.kind !== 'name';
 }
 
-/** The class of the project that a call was made on. */
+/** Returns the name of the project class that extends the library's receiver, or null. */
 function classOf({ program }: InterpreterState, { heir }: ExternalValue): string | null {
   return heir === undefined ? null : program.classFact(heir).name;
 }
 
-/** Whether a property is written somewhere in what a call is given: `send(new PublishCommand(merge({ PhoneNumber: to }, more)))`. */
+/** Whether any object literal in the arguments has the property: `send(new PublishCommand(merge({ PhoneNumber: to }, more)))`. */
 function isNamed({ scope }: Frame, { fact: { args } }: Call, path: ArgumentPath): boolean {
   if (typeof path === 'number') return false;
   let isThere = false;
@@ -201,7 +203,7 @@ function isSchedule(
     .every((path) => alternatives(argument(call, path)).every(({ kind }) => kind === 'string'));
 }
 
-/** `cron ? { cron } : null`, `cron && { cron }`: at other times there is nothing. */
+/** Whether a conditional expression may yield nothing: `cron ? { cron } : null`, `cron && { cron }`. */
 function mayBeNone(e: Expression | null | undefined): boolean {
   return (
     e?.kind === 'choice' &&
@@ -247,7 +249,7 @@ function bodyOf(frame: Frame, path: PublishMatcher['message'], call: Call): Expr
   return null;
 }
 
-/** A call of an in-process bus of the project's own, whose last argument is the event. `isHook`: as `takesPart` says of the whole call. */
+/** Adds a publish on the project's own in-process bus; the last argument is the event. `isHook`: `takesPart` of the original call. */
 export function pushOwnPublish(state: InterpreterState, frame: Frame, name: string, call: Call, isHook: boolean): void {
   frame.nodes.push({
     ...wrapperPublish(state, frame, 'in-process', name, call),
@@ -256,7 +258,7 @@ export function pushOwnPublish(state: InterpreterState, frame: Frame, name: stri
   });
 }
 
-/** `await emitter.emitAsync('order.placing', { order, manager })`: its subscribers take part in the transaction, and fail with it. */
+/** Whether listeners join the transaction and fail with it, as an awaited call passes a handle: `await emitter.emitAsync('placing', { manager })`. */
 export function takesPart(state: InterpreterState, { fact, args }: Call): boolean {
   return fact.awaited && args.some((arg) => holdsHandle(state, arg));
 }
@@ -273,7 +275,7 @@ function onlyClass(state: InterpreterState, args: readonly Value[]): string | nu
   return others.length === 0 ? name : null;
 }
 
-/** A call of a wrapper that is a publish: the configuration names it, or its own names say so. */
+/** Adds a publish for a call of a wrapper that the configuration names, or whose name suggests a publish. */
 export function pushWrapperPublish(
   state: InterpreterState,
   frame: Frame,
@@ -295,6 +297,7 @@ export function pushCommands(state: InterpreterState, frame: Frame, bus: string,
     });
 }
 
+/** Builds a publish for a call without an adapter. The last argument is the message; a leading string is the destination. */
 function wrapperPublish(
   state: InterpreterState,
   frame: Frame,
@@ -351,7 +354,7 @@ function routeOf(matcher: PublishMatcher, receiver: ExternalValue, call: Call): 
   };
 }
 
-/** Classes of a message, or of the messages of a list. */
+/** Returns the class names of a message, or of the messages in a list. */
 function classNames(state: InterpreterState, value: Value): readonly string[] {
   const names = alternatives(value).flatMap((each): readonly (string | null)[] => {
     const inner = each.kind === 'event' ? each.of : each;
@@ -364,10 +367,10 @@ function classNames(state: InterpreterState, value: Value): readonly string[] {
   return [...new Set(names)].filter((name) => name !== null);
 }
 
-/** Where a message that has headers, or a key, carries its body: Kafka's in `value`, Pub/Sub's in `data`. */
+/** The properties that hold the body of a message with headers or a key: `value` in Kafka, `data` in Pub/Sub. */
 const BODIES = ['value', 'data'];
 
-/** Identity of the integration event among the possibilities of a value. */
+/** Returns the id of the integration event that a value is, or that its body or items hold. Null if there is none. */
 export function eventOf(value: Value): string | null {
   for (const each of alternatives(value)) {
     if (each.kind === 'event') return each.id;

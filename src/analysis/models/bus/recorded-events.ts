@@ -1,3 +1,4 @@
+// Models aggregates that record events and publish them on `commit()`. `heir` is the project's class that extends the library's aggregate.
 import { getOrMake } from '../../../core/memo.js';
 import type { FileFacts } from '../../../ir/facts.js';
 import { keepList, lookAt, ownItems, putInto, replaceList } from '../../domain/lists.js';
@@ -11,7 +12,7 @@ import type { ClassRef, Program } from '../../symbols/program.js';
 
 type List = Extract<Value, { kind: 'array' }>;
 
-/** Records an event that an aggregate publishes later: `this.apply(new OrderPlaced())`. With options it is a replay, and already published. */
+/** Records an event that an aggregate publishes later: `this.apply(new OrderPlaced())`. With options it is an already published replay. */
 export function noteEvent(
   state: InterpreterState,
   { heir, module, type }: ExternalValue,
@@ -32,7 +33,7 @@ const known = new WeakMap<Program, Map<string, boolean>>();
 
 /** Whether any code may record an event on this aggregate. If not, it has nothing to publish. */
 export function mayNote(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
-  const names = state.catalog.type(`${module}:${type}`)?.notes;
+  const names = state.catalog.type(`${module}:${type}`)?.notes; // the methods that record an event, such as `apply`
   if (heir === undefined || names === undefined) return true;
   const ofProgram = getOrMake(known, state.program, () => new Map<string, boolean>());
   const may = getOrMake(ofProgram, classKey(heir), () =>
@@ -41,7 +42,7 @@ export function mayNote(state: InterpreterState, { heir, module, type }: Externa
   return may || ownItems(state.lists, listOf(state, heir)).length > 0;
 }
 
-/** Whether the class or a file that may use it records events. A file that names only other aggregates does not count. */
+/** Whether the class, or a file that may use it, calls the recording method `name`. A file that names only other aggregates does not count. */
 function isGivenAny(
   state: InterpreterState,
   { heir, of }: { readonly heir: ClassRef; readonly of: string },
@@ -89,6 +90,7 @@ export function notedEvents(state: InterpreterState, { heir }: ExternalValue): V
   return heir === undefined ? UNKNOWN : lookAt(state.lists, listOf(state, heir));
 }
 
+/** Returns the list of recorded events that all instances of the class share, stored as a synthetic field. */
 function listOf(state: InterpreterState, heir: NonNullable<ExternalValue['heir']>): List {
   const key = `${classKey(heir)}.noted events`;
   const known = state.fields.get(key);

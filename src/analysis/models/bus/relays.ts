@@ -1,3 +1,4 @@
+// Recognises a project's hand-written outbox tables, and their relays: the code that publishes the rows and marks them as sent.
 import { OUTBOX } from '../../../core/finding.js';
 import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import { oncePerText } from '../../../core/memo.js';
@@ -17,10 +18,10 @@ import { busState } from './state.js';
 
 const inserts = oncePerText((operation) => INSERT_OPERATION.test(operation));
 
-/** Messages are looked into this deep. */
+/** Maximum depth to which a message's objects and lists are searched. */
 const DEEPEST = 3;
 
-/** Notes the tables that a message is made of: whoever publishes it may be a relay. */
+/** Records the tables whose rows or columns are in a published message, since the publisher may be their relay. */
 export function noteRelayed(state: InterpreterState, message: readonly Value[], depth = 0): void {
   for (const value of message.flatMap(alternatives)) {
     if (value.kind === 'external' && value.type === 'Row' && value.target !== null)
@@ -42,7 +43,7 @@ export function isEventQueue(table: string): boolean {
 
 const CLAIMS = /\bfor\s+(?:no\s+key\s+)?update\b[^;]*\bskip\s+locked\b/i;
 
-/** Notes the table whose rows a statement takes so that no other worker gets them: `SELECT … FOR UPDATE SKIP LOCKED`. */
+/** Records a table whose rows a statement claims, so that no other worker gets them: `SELECT … FOR UPDATE SKIP LOCKED`. */
 export function noteClaimed(state: InterpreterState, sql: string, table: string | null): void {
   const { claimed } = busState(state);
   if (table !== null && CLAIMS.test(sql)) claimed.add(table);
@@ -53,7 +54,7 @@ export function isEmptySignal({ effect: { bus, isConstant, isFleeting } }: Occur
   return bus !== OUTBOX && isConstant === true && isFleeting === true;
 }
 
-/** Whether a message goes to a queue that is named for an outbox. After an event was stored, it is such a signal as well. */
+/** Whether a message goes to a queue that is named for an outbox. After an event was stored, it too only wakes the relay. */
 export function isSentToRelay(
   { effect: { bus, destination } }: Occurrence<PublishEffect>,
   disabled: DisabledHeuristics,
@@ -61,7 +62,7 @@ export function isSentToRelay(
   return bus !== OUTBOX && destination !== null && applies(OUTBOX_WAKE_UP, destination, disabled);
 }
 
-/** Which tables are outboxes of the project's own, and what it takes to recognise their relays. */
+/** The test for the project's own outbox tables, and the settings needed to recognise their relays. */
 export interface Outboxes {
   readonly isOutbox: (table: string | null) => boolean;
   readonly isGenerated: InterpreterState['isGenerated'];
@@ -82,10 +83,10 @@ export function outboxesOf(state: InterpreterState): Outboxes {
   };
 }
 
-/** `known`: the relay is generated, or publishes in a loop over the rows. `assumed`: only the name of what is written shows it. */
+/** How a write was recognised as a relay's. `known`: generated code, or a publish in a loop over the rows. `assumed`: by a name only. */
 export type Mark = 'known' | 'assumed';
 
-/** Returns whether a write is a relay's, which claims the rows of an outbox before it publishes them and marks them after. */
+/** Returns how a write is recognised as a relay claiming or marking the outbox rows that it publishes. Null for other writes. */
 export function findMark(
   { isOutbox, isGenerated, disabledHeuristics }: Outboxes,
   { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>,
@@ -97,7 +98,7 @@ export function findMark(
     return null;
   if (target === null ? rows?.some(isOutbox) === true : rows?.includes(target) === true && isOutbox(target))
     return 'known';
-  // A unit of work does not say what it writes, and a name of a table that is made at run time neither: `OutboxRepository.markSent`.
+  // The table is unknown for a flush or a computed name, so use the writing function's name: `OutboxRepository.markSent`.
   if (!isNamedForRelay(target ?? stack.at(-1)?.callee.name ?? '')) return null;
   if (isGenerated(write.span.file)) return 'known';
   return disabledHeuristics.has(OUTBOX_RELAY.id) ? null : 'assumed';
@@ -108,9 +109,10 @@ export function changesRow({ operation, isInsert }: Pick<WriteEffect, 'operation
   return isInsert !== true && !inserts(operation);
 }
 
+/** The context of a write: the publishes before it, and the loops around it. */
 interface Before {
   readonly publishes: readonly Occurrence<PublishEffect>[];
-  /** Tables over whose rows the code goes. */
+  /** The tables whose rows the enclosing loops iterate over. */
   readonly rows: readonly string[];
 }
 

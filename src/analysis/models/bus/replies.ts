@@ -1,3 +1,4 @@
+// Tells requests, whose reply the caller uses, from commands, whose reply is ignored and which can be lost like an event.
 import type { PublishMatcher } from '../../../adapters/adapter.js';
 import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression, Range, Step } from '../../../ir/facts.js';
@@ -28,6 +29,7 @@ export function asHeard(
   if (effect.givesReply !== true || !effect.isRequest) return effect;
   const last = stack.findLastIndex(({ result }) => result !== 'returned');
   if (stack[last]?.result !== 'dropped') return effect;
+  // A cold observable sends nothing unless a caller subscribes to it (`isTaken`).
   if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true))
     return known(unsent, effect, { isUnsent: true });
   return onlyAsks(effect.destination, disabled)
@@ -37,7 +39,7 @@ export function asHeard(
 
 const answered = new WeakMap<PublishEffect, PublishEffect>();
 
-/** A command whose failure changes what the code does is a request: it was its answer that mattered. */
+/** Reclassifies a command as a request. Used where its failure changes what the code does, so its reply matters. */
 export function asAnswered(effect: PublishEffect): PublishEffect {
   return effect.isCommand ? known(answered, effect, { isRequest: true, isCommand: false }) : effect;
 }
@@ -53,7 +55,7 @@ function known(
   return result;
 }
 
-/** Whether the enclosing function uses the call's outcome, through an `answeredBy` method of its result. */
+/** Whether the enclosing function uses the call's outcome, through a method that the adapter lists in `answeredBy`: `job.waitUntilFinished()`. */
 export function isAnswered(
   { program }: InterpreterState,
   { file }: Frame,
@@ -85,7 +87,7 @@ export function promisesAnswer({ program }: InterpreterState, { file }: Frame, {
   const isWithin = (inner: Range, outer: Range): boolean => inner.start >= outer.start && inner.end <= outer.end;
   const usesWithin = (range: Range, name: string): number => {
     let uses = 0;
-    // `resolve()` says that it is done, and gives no answer.
+    // A bare `resolve()` passes no answer, so its -1 cancels the +1 of its name.
     for (const { body } of functions.filter((fn) => isWithin(fn, range))) {
       visitSteps(body, (e) => {
         uses +=
@@ -108,7 +110,7 @@ export function promisesAnswer({ program }: InterpreterState, { file }: Frame, {
   return functions.some(({ body, ...range }) => isWithin(fact, range) && returnedBy(body).some(isAnswer));
 }
 
-/** What a function returns, or what the variable was declared as that it returns. */
+/** Returns the expressions that a body returns, with a returned variable replaced by its initializer. */
 function returnedBy(body: readonly Step[]): readonly Expression[] {
   const steps = allSteps(body);
   return steps.flatMap((step) => {

@@ -1,3 +1,4 @@
+// Recognises a consumer that sends the message it received again, for a retry or to a dead-letter queue. That is not a new event.
 import type { PublishRoute } from '../../../core/finding.js';
 import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression } from '../../../ir/facts.js';
@@ -9,7 +10,7 @@ import type { Call } from '../../interpreter/calls.js';
 import { definitionOf } from '../../interpreter/definitions.js';
 import type { Frame } from '../../interpreter/state.js';
 
-/** Whether it is the body of a message that the function was given: `message.content`, `input.message.content`. */
+/** Whether `body` reads the body property (`received`) of a parameter: `message.content`, `input.message.content`. */
 export function isReceivedBody(scope: Scope, body: Expression, received: string): boolean {
   if (body.kind !== 'member' || body.name !== received) return false;
   let root = body.object;
@@ -25,8 +26,8 @@ function isGiven(scope: Scope, name: string): boolean {
 }
 
 /**
- * Whether the code gives a message a key or a type. Then the body of a received message says something new, `channel.publish('orders', 'order.rejected', message.content)`.
- * To a queue it goes as it is.
+ * Whether the call sets a routing key or a type, which makes a received body a new event: `channel.publish('orders', 'order.rejected', message.content)`.
+ * On the default exchange, `''`, the routing key is only a queue's name and does not count.
  */
 export function isRenamed({ exchange, routingKey }: PublishRoute, call: Call): boolean {
   const given =
@@ -34,14 +35,14 @@ export function isRenamed({ exchange, routingKey }: PublishRoute, call: Call): b
   return given !== null;
 }
 
-/** Whether the function's name or the call's arguments say that a message is tried again or put aside. */
+/** Whether the function's name or the call's arguments suggest a retry or a dead letter. */
 export function isNamedRetry({ home }: Frame, call: Call, disabled: DisabledHeuristics): boolean {
   return [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
     applies(RETRY_NAME, word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase(), disabled),
   );
 }
 
-/** Texts of an argument, and what the properties of options are called. */
+/** Returns the strings and property names in an argument, at any depth. */
 function wordsOf(value: Value): readonly string[] {
   if (value.kind === 'string') return [value.value];
   return value.kind === 'object' ? [...value.fields].flatMap(([name, field]) => [name, ...wordsOf(field)]) : [];

@@ -10,12 +10,12 @@ import { collect } from '../../interpreter/steps.js';
 /** How many variables are followed to their definitions. */
 const DEEPEST = 4;
 
-/** Whether a restart would register the same repeating job: its pattern, key and data come from no caller and no row. */
+/** Whether a restart would register the same repeating job: its pattern, key and data are constants, not unknown arguments or database rows. */
 export function hasFixedSettings(state: InterpreterState, frame: Frame, call: Call): boolean {
   return [...call.fact.args, ...builderArguments(state, frame, call)].every((e) => isFixed({ state, frame }, e, 0));
 }
 
-/** What the calls that build the job are given: `create(name).repeatEvery(interval)`, also as statements on a variable. */
+/** Returns the arguments of the calls that build the job: `create(name).repeatEvery(interval)`, or a separate `job.repeatEvery(interval)`. */
 function builderArguments({ program }: InterpreterState, frame: Frame, { receiver }: Call): readonly Expression[] {
   const given: Expression[] = [];
   const variable = receiver?.kind === 'name' ? receiver.name : null;
@@ -33,6 +33,7 @@ interface Context {
   readonly frame: Frame;
 }
 
+/** Whether an expression is built only from literals, non-local names, and unchanged locals whose definitions are fixed. */
 function isFixed(context: Context, e: Expression, depth: number): boolean {
   const { scope } = context.frame;
   const root = rootOf(e);
@@ -59,7 +60,7 @@ function rootOf(e: Expression): Expression {
   return e.kind === 'member' ? rootOf(e.object) : e;
 }
 
-/** Whether an expression evaluates to constant strings, such as from a caller or a literal list. */
+/** Whether an expression evaluates to constant strings, such as a literal that a caller passes. Its effects are discarded. */
 function isLiteral({ state, frame }: Context, e: Expression): boolean {
   let isText = false;
   collect(frame, () => {

@@ -6,7 +6,7 @@ import { modelState } from '../../interpreter/model-state.js';
 import type { Tellers } from './deferred-publishes.js';
 import type { InProcessListener } from './listeners.js';
 
-/** An action of a service: a function of the project, or what a library stores by itself. */
+/** An action that a service offers by name: a function of the project, or a write that a library performs itself. */
 export interface ServiceAction {
   readonly file: string;
   readonly does: FunctionValue | { readonly orm: string; readonly target: string };
@@ -17,9 +17,9 @@ export interface CallbackSubscriber {
   readonly value: FunctionValue;
   readonly bus: string;
   readonly destination: string | null;
-  /** Its key in `sources`, if another call names the queue or topic. */
+  /** The subscriber's key in `BusState.sources`, if another call names the queue or topic. */
   readonly source?: string;
-  /** It takes the messages in a loop. */
+  /** The function consumes messages in a loop: `for await (const message of subscription)`. */
   readonly isLoop?: boolean;
   /** The instance of the bus. */
   readonly emitter: Emitter;
@@ -27,11 +27,12 @@ export interface CallbackSubscriber {
   readonly line: number;
 }
 
+/** What the bus models collect during one analysis. */
 interface BusState {
   readonly subscribers: Map<string, CallbackSubscriber>;
   /** The keys that each function has had in `subscribers`. */
   readonly subscribed: Map<string, Set<string>>;
-  /** The source that one call names for a callback that another call passes, by file and receiver. Null: several. */
+  /** By receiver, the queue or topic of `consumer.subscribe({ topic })`, for the callback of `consumer.run(…)`. Null if several or unknown. */
   readonly sources: Map<string, string | null>;
   /** The listeners of in-process buses. */
   readonly listeners: Map<string, InProcessListener>;

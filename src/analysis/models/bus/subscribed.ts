@@ -3,14 +3,14 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import { busState, type CallbackSubscriber } from './state.js';
 
-/** Notes a function that was handed to a bus, in place of what was noted under that key. */
+/** Records a subscribed callback under a key, replacing any earlier one, and indexes the key by function. */
 export function setSubscriber(state: InterpreterState, key: string, subscriber: CallbackSubscriber): void {
   const { subscribers, subscribed } = busState(state);
   subscribers.set(key, subscriber);
   getOrMake(subscribed, functionKey(subscriber.value.file, subscriber.value.id), () => new Set<string>()).add(key);
 }
 
-/** Whether a function was handed to a bus. */
+/** Whether a function is recorded as a subscriber. Its old keys may since have been deleted or reused. */
 export function isSubscriber(
   state: InterpreterState,
   { file, id }: { readonly file: string; readonly id: number },

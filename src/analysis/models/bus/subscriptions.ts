@@ -23,7 +23,7 @@ import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
 import { busState, type CallbackSubscriber } from './state.js';
 import { setSubscriber } from './subscribed.js';
 
-/** Records the callbacks that a call subscribes to a bus. Returns false if it is no subscription or passes no callback. */
+/** Records the callbacks of a call such as `channel.consume(queue, handle)`. Returns false if it is no subscription or passes no callback. */
 export function noteSubscribers(
   state: InterpreterState,
   frame: Frame,
@@ -31,12 +31,13 @@ export function noteSubscribers(
   receiver: ExternalValue,
   call: Call,
 ): boolean {
+  // The adapter's description: `callback` and `destination` locate arguments, and `events` lists the event names that subscribe.
   if (isAround === true) return noteAround(state, frame, { bus, gives }, call.args);
   if (picks !== undefined) return notePicked(state, frame, { bus, callback, picks }, call);
   if (events !== undefined && !events.includes(textOf(call, [0]) ?? '')) return false;
   const emitter = emitterOf(state, receiver);
   if (callback.length === 0) return noteSource(state, frame, call, destination);
-  const isStream = destination.length === 0 && state.catalog.isInProcess(bus);
+  const isStream = destination.length === 0 && state.catalog.isInProcess(bus); // a subject: the instance itself is the destination
   const named = isStream
     ? (emitter[0] ?? null)
     : (textOf(call, destination) ?? classAt(state, call, destination) ?? receiver.target ?? null);
@@ -60,7 +61,7 @@ export function noteSubscribers(
       line: call.fact.line,
     });
   }
-  // `client.subscribe('orders')`, of a version whose callback another call gives.
+  // `client.subscribe('orders')`, in a library version where another call passes the callback.
   if (found.length === 0 && events === undefined && !state.catalog.isInProcess(bus))
     noteSource(state, frame, call, destination);
   return found.length > 0 || events === undefined;
@@ -129,7 +130,7 @@ function recordListeners(
   for (const [destination, listener] of listeners) addListener(state, { bus, destination, emitter, listener });
 }
 
-/** A callback, or those of an object that is given in place of one, under the names that it has them. */
+/** Returns a callback with its destination `to`. In an object of callbacks, `{ placed: notify }`, each key is the destination. */
 function callbacksIn(
   value: Value,
   to: string | null,
@@ -141,13 +142,13 @@ function callbacksIn(
   );
 }
 
-/** The class of the events that are heard: `emitter.on(OrderPlaced, tell)`. */
+/** Returns the name of the event class passed as the destination: `emitter.on(OrderPlaced, notify)`. */
 function classAt(state: InterpreterState, call: Call, paths: CallSubscriber['destination']): string | null {
   const found = paths.map((path) => argument(call, path)).find((value) => value.kind === 'class');
   return found?.kind === 'class' ? state.program.classFact(found.ref).name : null;
 }
 
-/** Methods of the classes in a list, which may have the name of the method, too: `[TellSales, 'placed']`, `[TellSales, TellStock]`. */
+/** Returns the listener method of each class in a list, `[TellSales, TellStock]`. A string overrides `method`: `[TellSales, 'placed']`. */
 function methodsIn(state: InterpreterState, items: readonly Value[], method: string): readonly FunctionValue[] {
   const name = items.find((item) => item.kind === 'string');
   return items
@@ -174,7 +175,7 @@ function classesIn(state: InterpreterState, value: Value): readonly ClassRef[] {
   });
 }
 
-/** Notes the function around a call that picks events by their classes: `events$.pipe(ofType(OrderPlaced), …)`. */
+/** Subscribes the enclosing function to the classes in `events$.pipe(ofType(OrderPlaced), …)`. `gives` is the decorator that marks a saga. */
 function noteAround(
   state: InterpreterState,
   frame: Frame,
@@ -197,7 +198,7 @@ function noteAround(
   return true;
 }
 
-/** Notes the callbacks that a stream of events is given, for those that it picks by their classes: `bus.pipe(ofType(OrderPlaced)).subscribe(tell)`. */
+/** Subscribes the callbacks of `bus.pipe(ofType(OrderPlaced)).subscribe(notify)` to those classes. `picks` is the operator's name, `ofType`. */
 function notePicked(
   state: InterpreterState,
   frame: Frame,
@@ -214,7 +215,7 @@ function notePicked(
   // The callbacks are the subscribers, not the enclosing function that sets up the stream.
   for (const name of names) busState(state).subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
   const isAll = picking.length === 0 && operators.every((operator) => !FILTER_OPERATORS.test(nameOf(operator) ?? ''));
-  const destinations = names.length > 0 ? names : [isAll ? '**' : null];
+  const destinations = names.length > 0 ? names : [isAll ? '**' : null]; // `**`: every event; null: unknown
   const found = [
     ...workOnTheWay(state, frame, call),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
@@ -240,7 +241,7 @@ function notePicked(
   return found.length > 0;
 }
 
-/** Operators whose function does something for each event. */
+/** RxJS operators whose callback may have effects for each event. */
 const EFFECT_OPERATORS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
 
 /** Returns the callbacks of operators that run before the subscriber: `placed.pipe(concatMap(tell)).subscribe()`. */
@@ -270,7 +271,7 @@ function nameOf({ callee }: CallFact): string | null {
   return callee.kind === 'name' || callee.kind === 'member' ? callee.name : null;
 }
 
-/** Notes the function around a loop that takes the messages of a subscription one by one. */
+/** Subscribes the function that contains a loop such as `for await (const message of subscription)`. */
 export function noteLoop(state: InterpreterState, frame: Frame, over: Value): void {
   for (const value of alternatives(over)) {
     const bus = value.kind === 'external' ? state.catalog.subscriberLoop(`${value.module}:${value.type}`) : undefined;
@@ -301,7 +302,7 @@ export function noteLoop(state: InterpreterState, frame: Frame, over: Value): vo
  */
 function note(state: InterpreterState, subscriber: CallbackSubscriber): void {
   const { value, bus, destination, emitter } = subscriber;
-  // `follow(queue, pack)`, `follow(returns, unpack)`: what a helper subscribes differs by what it is to call.
+  // `follow(queue, pack)`, `follow(returns, unpack)`: a helper's one closure is a separate subscriber for each callback.
   const given = state.catalog.isInProcess(bus) ? [] : forwardedBy(state, value);
   const own = [value, ...given.map((each) => each.value)].map((each) => closureKey(each)).join('>');
   const first = busState(state).subscribers.get(own);

@@ -8,6 +8,7 @@ import { constantText } from '../../symbols/tokens.js';
 
 /** Sets the destination of the last publish from a field of the class, if it extends a publisher that has no adapter: `class OrderPlaced extends Publisher { subject = Subjects.OrderPlaced }`. */
 export function nameEvent(state: InterpreterState, frame: Frame, { heir }: ExternalValue, { start, end }: Range): void {
+  // `heir` is the project's class. Only a publish that the call at this range has just added is changed.
   const last = frame.nodes.at(-1);
   if (
     heir === undefined ||
