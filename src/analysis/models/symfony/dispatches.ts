@@ -1,4 +1,4 @@
-/** Records the outcome of each Messenger `dispatch` call site. */
+/** Records whether each Symfony Messenger `$bus->dispatch(…)` sends its message to a transport or handles it in the process. */
 import { getOrMake } from '../../../core/memo.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
 import { expressionsBelow } from '../../../ir/visit.js';
@@ -14,6 +14,7 @@ type Outcome = SeenDispatch['outcome'];
 
 const noted = modelState(() => new Map<CallFact, { readonly file: string; readonly outcomes: Set<Outcome> }>());
 
+/** Classifies a dispatch by its effects: `handled` has no publish, `untyped` only publishes to an unknown transport, else `sent`. */
 export function outcomeOf(nodes: readonly Node[]): Outcome {
   const sends = nodes.filter((node) => node.kind === 'publish');
   if (sends.length === 0) return 'handled';
@@ -25,7 +26,7 @@ export function noteDispatch(state: InterpreterState, { file }: Frame, { fact }:
   getOrMake(noted(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
 }
 
-/** Returns every Messenger dispatch, including those that the interpreter never reached. */
+/** Returns every Messenger dispatch, with the outcome `not-run` if the interpreter never reached it. */
 export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
   const toSeen = (file: string, fact: CallFact, outcome: Outcome): SeenDispatch => ({
     span: spanOf(file, fact),
@@ -37,6 +38,7 @@ export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
   const run = [...noted(state)].map(([fact, { file, outcomes }]) =>
     toSeen(file, fact, outcomes.has('sent') ? 'sent' : outcomes.has('handled') ? 'handled' : 'untyped'),
   );
+  // `state.slice` holds the functions that may reach a publish. Outside it, only closures are searched.
   const others = [...state.program.files.values()].flatMap((facts) =>
     state.isGenerated(facts.file)
       ? []
@@ -55,7 +57,7 @@ function isOnBus(facts: FileFacts, { callee }: CallFact): boolean {
   return declaredTypes(facts, callee.object).some((name) => libraryTypeOf(name) === 'bus');
 }
 
-/** The types with which a property of the class, or a parameter of a function around it, is declared. */
+/** Returns the declared type names of a receiver: the property for `$this->bus`, or an enclosing function's parameter for `$bus`. */
 function declaredTypes({ classes, functions }: FileFacts, receiver: Expression): readonly string[] {
   if (receiver.kind !== 'name' && receiver.kind !== 'member') return [];
   const isAround = ({ start, end }: Pick<FunctionFact, 'start' | 'end'>): boolean =>

@@ -1,3 +1,4 @@
+/** Models Doctrine's API. Each `call…` function adds a method call's effects to the frame and returns its value, or null if unmodelled. */
 import { childrenOf, type Node } from '../../domain/effects.js';
 import { changesRows, hasUnknownEffects, tableOf, transactionControl } from '../../../sql/statements.js';
 import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -61,7 +62,7 @@ export function callEntityManager(
   }
 }
 
-/** Returns the entity that the function changed last, as the best guess at what a flush writes. */
+/** Returns the entity of the function's last unflushed ("staged") change, as the best guess at what a flush writes. */
 function lastStagedEntity(nodes: readonly Node[]): string | null {
   const last = nodes.findLast((node) => touchesEntities([node]));
   if (last?.kind === 'staged') return last.write?.target ?? null;
@@ -91,11 +92,12 @@ export function callConnection(
   runStatement(state, frame, query, call);
   const table = query.sql?.length === 1 ? tableOf(query.sql[0] ?? '') : null;
   if (table === null) return UNKNOWN;
-  // A loop over the rows of a table that then marks or deletes them is a relay.
+  // Rows carry their table, so that a loop that then marks or deletes them is recognised as an outbox relay.
   const rows: Value = { kind: 'array', items: [external('database', 'Row', { target: table })] };
   return method.startsWith('fetchAll') ? rows : libraryValue('result', { row: rows });
 }
 
+/** Returns a query value with the statement's possible SQL strings. `${}` stands for unknown text. */
 function queryOf(statement: Value): ExternalValue {
   const texts = alternatives(statement).map((each) =>
     each.kind === 'string' ? each.value : each.kind === 'template' ? each.text : '${}',
@@ -103,7 +105,7 @@ function queryOf(statement: Value): ExternalValue {
   return libraryValue('query', { sql: texts });
 }
 
-/** `executeStatement` is meant for changes, so it counts as a write if its SQL is unknown. */
+/** Adds a write, a possible write (doubt) or a possible throw (risk). `executeStatement` is for changes, so unknown SQL is a write. */
 function runStatement(state: InterpreterState, frame: Frame, { sql }: ExternalValue, call: Call): void {
   const method = call.method ?? '';
   const change = sql?.find(changesRows);
@@ -114,7 +116,7 @@ function runStatement(state: InterpreterState, frame: Frame, { sql }: ExternalVa
   else pushRisk(state, frame, call);
 }
 
-/** DQL names a class where SQL names a table. */
+/** Returns the table that SQL changes, or the entity that DQL names instead: `Order` for `UPDATE App\Order o …`. */
 function targetOf(statement: string): string | null {
   const entity = /^\s*(?:update|delete(?:\s+from)?)\s+(\w*\\[\w\\]+)/i.exec(statement)?.[1];
   return entity === undefined ? tableOf(statement) : shortName(entity);
@@ -148,6 +150,7 @@ export function callQuery(state: InterpreterState, frame: Frame, receiver: Exter
       : UNKNOWN;
 }
 
+/** Returns the variable that a call chain starts from, such as `$builder` in `$builder->where(…)->update(…)`, or null. */
 function rootVariable({ receiver }: Call): string | null {
   let root = receiver;
   while (root?.kind === 'call' && root.callee.kind === 'member' && root.callee.name !== 'createQueryBuilder')
@@ -171,7 +174,7 @@ export function callRepository(
   return /^find(?:$|One)/.test(method) ? entity : { kind: 'array', items: [entity] };
 }
 
-/** The entity that a repository's constructor names: `parent::__construct($registry, Order::class)`. */
+/** Returns `Order` for `parent::__construct($registry, Order::class)`. `heir` is the project's subclass of Doctrine's repository. */
 function entityOfRepository(state: InterpreterState, { heir }: ExternalValue): string | null {
   const names: string[] = [];
   for (const cls of heir === undefined ? [] : chainOf(state, heir)) {
@@ -197,7 +200,7 @@ function repositoryOf(state: InterpreterState, file: string, entity: string | nu
   return findInstance(state, file, own ?? '') ?? libraryValue('repository', { target: entity });
 }
 
-/** DBAL counts nested transactions, and commits when the outermost one ends. */
+/** Adds a begin, commit or rollback, or returns null. DBAL counts nested transactions, and commits when the outermost one ends. */
 function controlTransaction(state: InterpreterState, frame: Frame, method: string | null, call: Call): Value | null {
   const kind = method === 'beginTransaction' ? 'open' : method?.toLowerCase();
   if (kind !== 'open' && kind !== 'commit' && kind !== 'rollback') return null;
@@ -207,6 +210,7 @@ function controlTransaction(state: InterpreterState, frame: Frame, method: strin
   return UNKNOWN;
 }
 
+/** Evaluates `$em->wrapInTransaction($callback)` or `transactional(…)`. `flushes`: the entity manager flushes before the commit. */
 function runInTransaction(
   state: InterpreterState,
   frame: Frame,
@@ -218,7 +222,7 @@ function runInTransaction(
   const body = collect(frame, () => {
     result = runCallable(state, frame, call.args[0] ?? UNKNOWN, { ...call, args: [receiver] });
   });
-  // The flush at its end also writes what was changed before it began.
+  // The final flush also writes entities that were changed before the transaction began.
   if (flushes && !touchesEntities(body)) body.push(toWrite(site, 'flush', null));
   frame.nodes.push(
     toTransaction(state, { style: 'callback', span: site.span, function: frame.home.name }, { body, flushes }),

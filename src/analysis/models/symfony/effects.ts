@@ -1,3 +1,4 @@
+/** Builds the effect nodes (writes, publishes, transactions) that the Symfony model adds to a function's summary. */
 import type { TransactionSite } from '../../../core/finding.js';
 import type { Span } from '../../../core/place.js';
 import { shortName } from '../../../ir/php.js';
@@ -8,6 +9,7 @@ import { spanOf } from '../../symbols/keys.js';
 
 export type ScopeNode = Extract<Node, { kind: 'scope' }>;
 
+/** The source location of an effect. PHP calls are synchronous, so every effect counts as awaited. */
 export interface Site {
   readonly span: Span;
   readonly line: number;
@@ -60,12 +62,12 @@ export const NO_ROUTE = {
   queue: null,
 } as const;
 
-/** Returns the effect of a call that may write or publish, where the analysis cannot tell. */
+/** Returns a possible write or publish, and `gap` says why it is uncertain. `isTold: false`: not reported without a write nearby. */
 export function toDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], gap?: Gap): DoubtEffect {
   return { kind: 'doubt', ...siteOf(frame, call), may, isTold: false, text: `${call.method ?? 'call'}(…)`, gap };
 }
 
-/** Returns a transaction on Doctrine's connection around some effects. `ambient`: middleware opens it, not a call. */
+/** Returns a transaction on Doctrine's connection around `body`. The site's style is `ambient` if middleware opens it, not a call. */
 export function toTransaction(
   state: InterpreterState,
   site: TransactionSite,
@@ -81,7 +83,7 @@ export function toTransaction(
   };
 }
 
-/** A deferred message waits for the end of the outermost dispatch, which is modelled as a transaction that holds no writes. */
+/** Wraps a dispatch in a transaction that holds no writes. `DispatchAfterCurrentBusStamp` defers a message to the outermost one's end. */
 export function toDispatch(state: InterpreterState, site: TransactionSite, body: readonly Node[]): ScopeNode {
   const transaction = { ...transactionAt(state, site, null), isDispatch: true };
   return { kind: 'scope', transaction, ambient: 'handle', body, line: lineAt(state, site.span.file, site.span.start) };

@@ -1,3 +1,4 @@
+/** Detects changes to Doctrine entities. A change is "staged": it reaches the database only at the next flush. */
 import { QUERY_SETTER } from '../../../adapters/symfony-bundles.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { SYNTAX } from '../../../ir/php.js';
@@ -16,7 +17,7 @@ import { toWrite } from './effects.js';
 
 const MAPPING = /^Doctrine\\ORM\\Mapping\\(?:Entity|MappedSuperclass)$/;
 
-/** Returns the class of a value if Doctrine stores it. */
+/** Returns the class name of a value that may be a Doctrine entity, or null. */
 export function entityNameOf(state: InterpreterState, value: Value): string | null {
   for (const each of alternatives(value)) {
     if (each.kind !== 'instance') continue;
@@ -70,14 +71,14 @@ export function toStaged(
   };
 }
 
-/** `$order->status = …` */
+/** Adds a staged change for `$order->status = …` if `$order` is an entity. The IR has this as a call with `$order` as argument. */
 export function notePropertyChange(state: InterpreterState, frame: Frame, fact: CallFact): void {
   const [object] = fact.args;
   const entity = object?.kind === 'name' ? entityNameOf(state, nameValue(state, frame, object.name)) : null;
   if (entity !== null) frame.nodes.push(toStaged(state, frame, fact, { operation: 'update', entity }));
 }
 
-/** Adds the change that a method of an entity makes to its own properties. */
+/** Adds a staged change at the start of an entity's method that modifies its properties, as in `$this->status = 'paid'`. */
 export function noteOwnChange(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
   const change = fact.classId === null || fact.name === '__construct' ? null : firstChangeIn(fact);
   const entity = change === null ? null : entityNameOf(state, frame.self);
@@ -85,11 +86,12 @@ export function noteOwnChange(state: InterpreterState, frame: Frame, fact: Funct
     frame.nodes.unshift(toStaged(state, frame, change, { operation: 'update', entity }));
 }
 
+/** Returns a method's first `$this->a = …`, `$this->a[] = …`, `$this->a->add(…)` or `$this->a++`, or null. */
 const firstChangeIn = oncePerObject(({ body }: FunctionFact): Range | null => {
   const isOwn = (e: Expression | undefined): boolean => e?.kind === 'member' && e.object.kind === 'this';
   const changes: Range[] = [];
   visitSteps(body, (e) => {
-    // Emptying a list is how an aggregate releases its events.
+    // `$this->events = []` does not count: that is how an aggregate releases its domain events.
     const isSet = e.kind === 'assign' && isOwn(e.target) && !(e.value.kind === 'array' && e.value.items.length === 0);
     const isAppended =
       e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === SYNTAX.append && isOwn(e.args[0]);
@@ -104,7 +106,7 @@ const firstChangeIn = oncePerObject(({ body }: FunctionFact): Range | null => {
   return changes.toSorted((a, b) => a.start - b.start)[0] ?? null;
 });
 
-/** Whether some effects change anything that a flush at their end would write, or have written it. */
+/** True if the effects include a staged change or a write. */
 export function touchesEntities(nodes: readonly Node[]): boolean {
   const kinds = kindsIn(nodes);
   return hasKind(kinds, 'staged') || hasKind(kinds, 'write');

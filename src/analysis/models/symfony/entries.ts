@@ -43,7 +43,10 @@ const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): Readon
 const handlersByFunction = oncePerObject((state: InterpreterState) => byFunction(messageHandlersOf(state)));
 const listenersByFunction = oncePerObject((state: InterpreterState) => byFunction(eventListenersOf(state)));
 
-/** Returns how the framework calls a method, and what it does around the call. */
+/**
+ * Returns a method's kind of entry point and its effects (`nodes`), with the framework's flush or transaction around them.
+ * Null for anything but an instance method. `isAlways`: it is an entry point even if project code calls it too.
+ */
 export function entryOf(state: InterpreterState, value: FunctionValue, nodes: readonly Node[]): FrameworkEntry | null {
   if (value.self.kind !== 'instance' || value.scope !== null) return null;
   const { ref } = value.self;
@@ -88,7 +91,7 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
       nodes: [...(drainsUnseenList(state, value, nodes) ? [unseenWriter(span, fact)] : []), ...withUnseenFlush(nodes)],
       isAlways: false,
     };
-  // Any flush may fire it, so the listener stands for them all.
+  // Any flush may fire a Doctrine listener, so one synthetic write stands for all flushes.
   const write = writeAs(event);
   const around = {
     before: [body, write],
@@ -120,8 +123,9 @@ export function runsAtEnd(state: InterpreterState, { file, id }: FunctionValue):
   );
 }
 
-/** Whether an end-of-request listener publishes in a loop over a list, and the code that fills the list was not found. */
+/** True if an end-of-request listener publishes in a loop over a list, and the code that fills the list was not found. */
 function drainsUnseenList(state: InterpreterState, value: FunctionValue, nodes: readonly Node[]): boolean {
+  // `busState` knows the functions that publish a list whose filling code was found.
   const isFollowed = [...busState(state).tellers.values()].some(
     (each) => each.value.file === value.file && each.value.id === value.id,
   );
@@ -134,6 +138,7 @@ function publishesInLoop(nodes: readonly Node[]): boolean {
   );
 }
 
+/** Returns a possible write (a doubt) that stands for the code that fills the list. */
 function unseenWriter(span: Span, { name, line }: FunctionFact): Node {
   const gap = {
     reason: 'it sends what was collected before the request ended, and the collecting code was not found',
@@ -142,7 +147,7 @@ function unseenWriter(span: Span, { name, line }: FunctionFact): Node {
   return { kind: 'doubt', span, line, awaited: true, may: 'write', isTold: false, text: name ?? '', gap };
 }
 
-/** An entry that changes entities and never flushes may leave that to a bundle or a listener. */
+/** Appends a possible write if an entry changes entities and never flushes: a bundle or a listener may flush afterwards. */
 function withUnseenFlush(nodes: readonly Node[]): readonly Node[] {
   const kinds = kindsIn(nodes);
   const staged = hasKind(kinds, 'write') || hasKind(kinds, 'transaction') ? null : firstStaged(nodes);
@@ -164,7 +169,7 @@ function busesOf(state: InterpreterState, handler: Listener): readonly string[] 
   return [...(messengerState(state).queued.get(handler) ?? [settingsOf(state, handler.file).messenger.defaultBus])];
 }
 
-/** Returns the Doctrine event for which a method is called. */
+/** Returns the Doctrine event, such as `postPersist`, for which a method is registered, or null. */
 function lifecycleEventOf(state: InterpreterState, ref: ClassRef, fact: FunctionFact): string | null {
   const eventName = (text: string): string => text.replace(/^.*(?:::|\\)/, '').replace(/^P/, 'p');
   const byAttribute = fact.decorators
@@ -188,7 +193,7 @@ function lifecycleEventOf(state: InterpreterState, ref: ClassRef, fact: Function
   );
 }
 
-/** Returns the event of a listener that nothing calls, and that an annotation or a mapping file may have registered. */
+/** Guesses an uncalled method's Doctrine event from its name and parameters: an annotation or a mapping file may register it. */
 function eventBySignature(state: InterpreterState, ref: ClassRef, { name, parameters }: FunctionFact): string | null {
   const types = parameters.map(({ type }) => type?.name ?? '');
   const byType = types
@@ -201,6 +206,7 @@ function eventBySignature(state: InterpreterState, ref: ClassRef, { name, parame
   return takesEntity || /(?:Listener|Subscriber)$/.test(nameOf(state, ref)) ? name : null;
 }
 
+/** Classifies a method as a cron task, a console command or an HTTP action, by its attributes and its class. */
 export function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
   const attributes = [...fact.decorators, ...state.program.classFact(ref).decorators].map(({ name }) => name);
   const names = [...attributes, ...ancestorsOf(state, ref).keys()];

@@ -1,3 +1,4 @@
+/** Models Symfony Messenger's `Envelope` as a library value whose `extra` map holds `message`, `event` and each stamp's argument. */
 import { shortName } from '../../../ir/php.js';
 import {
   alternatives,
@@ -17,13 +18,13 @@ export interface Envelope {
   readonly transports: readonly (string | null)[] | null;
   /** `DispatchAfterCurrentBusStamp` */
   readonly isDeferred: boolean;
-  /** Identifies the call of the outbox that has stored it. */
+  /** The span key of the `$outbox->store(…)` call that stored the message, or null. */
   readonly event: string | null;
 }
 
 const STAMP = /^Symfony\\Component\\Messenger\\Stamp\\(?:TransportNames|DispatchAfterCurrentBus)Stamp$/;
 
-/** Evaluates `new` for an envelope or a stamp that decides where or when a message goes. */
+/** Evaluates `new Envelope(…)`, or `new` of a stamp that decides where or when a message goes. Null for other classes. */
 export function construct(className: string, args: readonly Value[]): Value | null {
   if (libraryTypeOf(className) === 'envelope') return wrap(args[0] ?? UNKNOWN, args.slice(1));
   return STAMP.test(className)
@@ -35,7 +36,7 @@ function isEnvelope(value: Value): value is ExternalValue {
   return value.kind === 'external' && libraryTypeOf(value.module) === 'envelope';
 }
 
-/** Returns an envelope of a message or of another envelope, with more stamps. These may be in lists. */
+/** Evaluates `Envelope::wrap($message, $stamps)`. The message may already be an envelope, and each stamp may be an array of stamps. */
 export function wrap(message: Value, stamps: readonly Value[], event?: string): Value {
   const added = [...stamps.flatMap(alternatives), ...phpArrayElements(stamps).flatMap(alternatives)].flatMap((stamp) =>
     stamp.kind === 'external' && STAMP.test(stamp.module)
@@ -55,7 +56,7 @@ export function callEnvelope(receiver: ExternalValue, method: string | null, arg
   return method === 'with' ? wrap(receiver, args) : method?.startsWith('without') === true ? receiver : UNKNOWN;
 }
 
-/** Returns the envelopes that a value may be. */
+/** Decodes each envelope that an abstract value may be. Alternatives that are not envelopes are skipped. */
 export function openEnvelopes(value: Value): readonly Envelope[] {
   return alternatives(value)
     .filter(isEnvelope)

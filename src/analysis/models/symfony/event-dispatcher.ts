@@ -1,3 +1,4 @@
+/** Models Symfony's EventDispatcher, whose `dispatch` runs the matching listeners synchronously. */
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
@@ -25,7 +26,7 @@ export const eventState = modelState(() => ({
 const NAME_EVENT = "The event's name is not known here. Pass a constant, or a choice between constants.";
 const TYPE_EVENT = "The event's class is not known here. Declare it, or pass the event's name as a constant.";
 
-/** `dispatch($event, $name)` calls the listeners of the name, or else those of the event's own class. */
+/** Evaluates `dispatch($event, $name)`: runs the listeners of the name, or else of the event's class. `HOLE` is unknown text in a name. */
 export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call): Value {
   const [event = UNKNOWN, given] = call.args;
   const byName = eventListenersOf(state);
@@ -50,6 +51,7 @@ export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call)
     return deliver(state, frame, { bus: 'event-dispatcher', subject, message, listeners, isGuess }, call);
   });
   pushOneOf(frame, arms);
+  // A name that is too vague may reach any matching listener. The call is reported as unresolved if one writes or publishes.
   const others = names.filter((name) => !isTelling(name)).flatMap(matching);
   for (const listener of others)
     if (!perhapsCalled.has(listener)) perhapsCalled.set(listener, `${frame.file}:${call.fact.line}`);
@@ -77,7 +79,7 @@ export function addListener(state: InterpreterState, frame: Frame, call: Call): 
   return UNKNOWN;
 }
 
-/** Whether a listener may accept the event. One whose parameter is a project class accepts no other class. */
+/** True if a listener's parameter type allows one of the event's classes. Only a project class restricts it. `isMade`: built by `new`. */
 function mayTake(state: InterpreterState, { value }: Listener, classes: readonly MessageClass[]): boolean {
   const type = state.program.functionFact(value.file, value.id).parameters[0]?.type;
   if (classes.length === 0 || type?.kind !== 'reference' || findClass(state, value.file, type.name) === null)

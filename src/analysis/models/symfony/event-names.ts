@@ -1,3 +1,4 @@
+/** Resolves the name in `$dispatcher->dispatch($event, $name)` to strings. An unknown part is a hole: `"order.$verb"` gives `order.${}`. */
 import type { Expression } from '../../../ir/facts.js';
 import { alternatives, mayVary, type Value } from '../../domain/values.js';
 import { evaluate } from '../../interpreter/evaluate.js';
@@ -9,7 +10,7 @@ export const HOLE = '${}';
 /** A name with more possible strings than this counts as unknown. */
 const MAX_NAMES = 24;
 
-/** Returns the possible strings of an event name. `value` is the abstract value of `e`. */
+/** Returns an event name's possible strings from its expression `e`, or from its abstract `value` if `e` leaves holes and that is better. */
 export function eventNamesOf(
   state: InterpreterState,
   frame: Frame,
@@ -26,17 +27,18 @@ export function hasHole(name: string): boolean {
   return name.includes(HOLE);
 }
 
-/** Whether enough of a name is known to tell its listeners from those of other events. */
+/** True if a name is complete, or has three known letters in a row, which is enough to select its listeners. */
 export function isTelling(name: string): boolean {
   return !hasHole(name) || /[a-z]{3}/i.test(name);
 }
 
-/** Whether a name, which may have holes, can be a listener's subject. */
+/** True if a name, with its holes as wildcards, matches `subject`, the event name that a listener is registered for. */
 export function matchesPartialName(name: string, subject: string): boolean {
   const pieces = name.split(HOLE).map((piece) => piece.replace(/[^\w]/g, '\\$&'));
   return new RegExp(`^${pieces.join('.*')}$`).test(subject);
 }
 
+/** Returns the strings that an expression spells out, through constants, ternaries and interpolation. `isLate` marks `static::NAME`. */
 function writtenNames(state: InterpreterState, frame: Frame, e: Expression): readonly string[] {
   if (e.kind === 'member' && e.isLate === true) {
     const texts = textsOf(evaluate(state, frame, e));
@@ -55,7 +57,7 @@ function writtenNames(state: InterpreterState, frame: Frame, e: Expression): rea
       },
       [''],
     );
-  // Reading a variable once more has no effect; a call would.
+  // Only variables are evaluated again: a call would add its effects twice.
   const isVariable = e.kind === 'name' || (e.kind === 'member' && e.object.kind === 'this');
   return isVariable ? textsOf(evaluate(state, frame, e)) : [HOLE];
 }

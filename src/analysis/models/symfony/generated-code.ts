@@ -1,3 +1,4 @@
+/** Models the PHP `Outbox` and `Inbox` classes that outboxify generates. A scope is a callback whose writes and events commit together. */
 import type { Protection } from '../../../core/outcome.js';
 import { shortName } from '../../../ir/php.js';
 import type { Capture, Node } from '../../domain/effects.js';
@@ -16,7 +17,7 @@ import { siteOf, toTransaction } from './effects.js';
 import { openEnvelopes, wrap } from './envelopes.js';
 import { messageClassesOf } from './routing.js';
 
-/** The protection of each `quiet()` call, by start position, which a chained call such as `->dualPublish(…)` shares. */
+/** The crash protection that each `quiet()` call declares. Keyed by start position, which a chained `->dualPublish(…)` shares. */
 const protectionsOf = modelState(() => new Map<string, Protection>());
 
 function startOf(frame: Frame, call: Call): string {
@@ -24,7 +25,7 @@ function startOf(frame: Frame, call: Call): string {
   return `${file}:${start}`;
 }
 
-/** Evaluates `$outbox->quiet()`, whose result has the scopes of the outbox. */
+/** Evaluates `$outbox->quiet()`: records the declared protection, and returns the outbox, since the result has the same scope methods. */
 export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
   const stated = (['gap', 'last-write'] as const).find((name) =>
     call.args.some((each) => each.kind === 'string' && each.value === name),
@@ -33,7 +34,7 @@ export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Va
   return outbox;
 }
 
-/** Evaluates a call on the generated `Outbox` or `Inbox`. */
+/** Evaluates a call on the generated `Outbox` or `Inbox`. Null for an unknown method. `stage: null`: an outer scope sets the stage. */
 export function callGenerated(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
   switch (call.method) {
@@ -73,6 +74,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
   }
 }
 
+/** Evaluates `$outbox->store($message, $stamps)`. Returns an envelope marked with this call, which links a later dispatch to it. */
 function store(state: InterpreterState, frame: Frame, call: Call): Value {
   const site = siteOf(frame, call);
   const event = spanKey(site.span);
@@ -83,6 +85,7 @@ function store(state: InterpreterState, frame: Frame, call: Call): Value {
   return envelope;
 }
 
+/** Runs a scope's callback `work` in a transaction, after the effects in `before`. `capture` says which messages the scope stores. */
 function runScope(
   state: InterpreterState,
   frame: Frame,
@@ -94,6 +97,7 @@ function runScope(
     result = runCallable(state, frame, work, { ...call, args: [] });
   });
   const site = { style: 'callback', span: siteOf(frame, call).span, function: frame.home.name } as const;
+  // Record scopes whose `$keep` argument, named or positional, may be true: they keep their work after an error.
   const keep = call.args[call.fact.argumentNames?.indexOf('$keep') ?? (call.method === 'transactional' ? 3 : 4)];
   if (keep !== undefined && !(keep.kind === 'boolean' && !keep.value))
     scopeCallsOf(state).keeping.set(spanKey(site.span), site.span);
@@ -120,6 +124,7 @@ function publishWith(state: InterpreterState, frame: Frame, call: Call): Value {
   return callCaptured(state, frame, { service, classes: 'call' }, { ...call, fact, method: method.value, args });
 }
 
+/** Calls a service and captures its publishes: always for `all`, and for `call` only in a scope that lists `ClientCall`. */
 function callCaptured(
   state: InterpreterState,
   frame: Frame,

@@ -17,7 +17,10 @@ import { findOutsideCaller } from './outside-callers.js';
 import { classesPassedAt, notePassedClasses, watchPorts } from './port-messages.js';
 import { registerSubscribers } from './subscribers.js';
 
-/** Symfony's container, Messenger and event dispatcher, Doctrine, and the brokers' own clients. */
+/**
+ * Returns the interpreter hooks for Symfony's container, Messenger and event dispatcher, Doctrine, and broker clients.
+ * A hook returns null for code that it does not model. A member name that starts with `$` is a property; any other is a method.
+ */
 export function symfonyModel(project: SymfonyProject): Model {
   return {
     setup(state) {
@@ -70,7 +73,7 @@ export function symfonyModel(project: SymfonyProject): Model {
   };
 }
 
-/** Returns a property that a class of the project has inherited from a library's. */
+/** Returns a property that a project class inherits from a library class, such as `$this->_em` in a repository, or null. */
 function propertyOf(object: ExternalValue, name: string): Value | null {
   const type = libraryTypeOf(object.module);
   if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))

@@ -1,7 +1,7 @@
 import { oncePerText } from '../../../core/memo.js';
 import { external, type ExternalValue } from '../../domain/values.js';
 
-/** The library types that the model knows. The first class of each is the one that stands for a result of that type. */
+/** The PHP library classes that the Symfony model knows, grouped by role. `libraryValue` uses the first class of each group. */
 const TYPES = {
   'entity-manager': [
     'Doctrine\\ORM\\EntityManagerInterface',
@@ -114,6 +114,7 @@ export const libraryTypeOf = oncePerText(
     (Object.keys(TYPES) as LibraryType[]).find((type) => (TYPES[type] as readonly string[]).includes(name)) ?? null,
 );
 
+/** Returns an abstract value for an object of a library type. `more` adds details, such as a query's SQL. */
 export function libraryValue(type: LibraryType, more: Parameters<typeof external>[2] = {}): ExternalValue {
   return external(TYPES[type][0], TYPES[type][0], more);
 }

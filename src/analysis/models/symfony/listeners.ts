@@ -1,3 +1,4 @@
+/** Finds Symfony's message handlers and event listeners from their service tags, which come from configuration, attributes or interfaces. */
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { ServiceTag } from '../../../ir/symfony-settings.js';
@@ -20,6 +21,7 @@ export interface Listener {
   readonly file: string;
   /** A message's class or interface, `*`, or an event's name. */
   readonly subject: string;
+  /** The options of its service tag, such as `bus` and `priority`. */
   readonly attributes: ServiceTag['attributes'];
 }
 
@@ -28,6 +30,7 @@ export function methodValue(state: InterpreterState, ref: ClassRef, name: string
   return method === null ? null : { kind: 'function', ...method, self: instanceOf(ref), scope: null };
 }
 
+/** Returns the listeners that `read` finds in all service tags, grouped by subject, highest priority first. */
 function findListeners(
   state: InterpreterState,
   read: (ref: ClassRef, tag: ServiceTag) => readonly Listener[],
@@ -48,6 +51,7 @@ function findListeners(
   );
 }
 
+/** Returns the numeric priority. The text may be a constant with an offset, as in `…::POST_WRITE -1`; the constant counts as 0. */
 function priorityOf({ attributes }: Listener): number {
   return (attributes['priority'] ?? '').split(' ').reduce((sum, term) => sum + (Number(term) || 0), 0);
 }
@@ -82,13 +86,14 @@ export const eventListenersOf = oncePerObject((state: InterpreterState) =>
       );
     if (name !== EVENT_LISTENER) return [];
     const subject = attributes['event'];
+    // Symfony's default method for the event `order.placed` is `onOrderPlaced`.
     const byEvent = `on${(subject ?? '').replace(/(?<=\b|_)[a-z]/g, (letter) => letter.toUpperCase()).replace(/[^a-z\d]/gi, '')}`;
     const method = attributes['method'] ?? (methodOf(state, ref, byEvent) === null ? '__invoke' : byEvent);
     return toListeners(state, ref, { subject, method, attributes });
   }),
 );
 
-/** Without a subject, a listener takes the types of its first parameter. */
+/** Returns one listener per subject, by default the types of the first parameter. An integration event maps to the message it stands for. */
 function toListeners(
   state: InterpreterState,
   ref: ClassRef,
@@ -114,7 +119,7 @@ function classesIn(type: TypeFact | null): readonly string[] {
 
 type Listed = readonly [subject: string, method: string | undefined, priority?: string | null];
 
-/** Reads what a method such as `getSubscribedEvents` returns or yields: names, each perhaps with its methods. */
+/** Parses the entries that a method such as `getSubscribedEvents` returns or yields, as in `['order.placed' => ['onPlaced', 10]]`. */
 export function listedSubjects(state: InterpreterState, ref: ClassRef, name: string): readonly Listed[] {
   const method = methodOf(state, ref, name, true);
   if (method === null) return [];
@@ -151,10 +156,11 @@ export function listedSubjects(state: InterpreterState, ref: ClassRef, name: str
         add(subject, value);
     };
     visitSteps([step], (e) => {
+      // The IR represents `yield $subject => $method` as an await.
       if (e.kind === 'await')
         addEach(e.of.kind === 'other' ? e.of.parts[0] : e.of, e.of.kind === 'other' ? e.of.parts[1] : undefined);
       if (e.kind !== 'call' || e.callee.kind !== 'name') return;
-      // `$events[OrderPlaced::class] = 'onOrderPlaced';`
+      // `$events[OrderPlaced::class] = 'onOrderPlaced';` is the pseudo-call `(append)` with the list, the value and the key.
       if (e.args.length === 3 && e.callee.name.startsWith('(')) addEach(e.args[2], e.args[1]);
       if (e.callee.name === 'array_fill_keys()') for (const subject of namesIn(e.args[0])) add(subject, e.args[1]);
     });
@@ -162,7 +168,7 @@ export function listedSubjects(state: InterpreterState, ref: ClassRef, name: str
   return listed;
 }
 
-/** Returns what follows a method's name in `['onPlaced', 10]`, also in a list of such pairs, or the value of the key `priority`. */
+/** Returns a method's priority: `10` in `['onPlaced', 10]`, in a list of such pairs, or in `['priority' => 10]`. */
 function priorityIn(e: Expression | undefined, method: string): Expression | undefined {
   if (e?.kind === 'object') return e.properties.find(({ name }) => name === 'priority')?.value;
   if (e?.kind !== 'array') return undefined;
@@ -171,7 +177,7 @@ function priorityIn(e: Expression | undefined, method: string): Expression | und
   return e.items.map((item) => priorityIn(item, method)).find((each) => each !== undefined);
 }
 
-/** `'onPlaced'`, `['onPlaced', 10]`, `[['first', 10], ['second']]` or `['method' => 'onPlaced']`. */
+/** Returns the method names in `'onPlaced'`, `['onPlaced', 10]`, `[['first', 10], ['second']]` or `['method' => 'onPlaced']`. */
 function methodsIn(e: Expression): readonly string[] {
   if (e.kind === 'array') return e.items.flatMap(methodsIn);
   if (e.kind === 'object')

@@ -1,4 +1,4 @@
-/** Symfony's Mailer and Notifier hand what they send to a bus. If that routes it to a transport, the call is a publish. */
+/** Symfony's Mailer and Notifier dispatch each mail or notice on a Messenger bus. If it is routed to a transport, the call is a publish. */
 import { MAILER, NOTIFIER } from '../../../core/finding.js';
 import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -30,6 +30,7 @@ export function sendMail(state: InterpreterState, frame: Frame, sender: MailSend
   const library = sender === 'mailer' ? MAILER : NOTIFIER;
   const { messenger, mail } = settingsOf(state, frame.file);
   const bus = mail.buses.get(library) ?? messenger.defaultBus;
+  // `message_bus: false` in the configuration: the library sends directly.
   if (bus === false) return UNKNOWN;
   const names = new Set(channelsOf(state, frame, sender, call).flatMap((channel) => MESSAGES.get(channel) ?? []));
   const classes = [...names].map((name) => toMessageClass(state, frame.file, name));
@@ -43,6 +44,7 @@ function toMessageClass(state: InterpreterState, file: string, name: string): Me
   return { name, value: external(name, name), ancestors, isGuess: false };
 }
 
+/** Returns the channels that a call may use, such as `chat` for `chat/slack`. A notifier falls back to its policy, then to all channels. */
 function channelsOf(state: InterpreterState, frame: Frame, sender: MailSender, call: Call): readonly string[] {
   if (sender === 'mailer') return ['email'];
   const classes = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN);
@@ -77,7 +79,7 @@ export function constructNotification(className: string, args: readonly Value[])
   return libraryTypeOf(className) === 'notification' ? withChannels(args.find(({ kind }) => kind === 'array')) : null;
 }
 
-/** A notification's setters return it. */
+/** Evaluates a method of a `Notification`. Setters return the notification; getters are not modelled and give null. */
 export function callNotification(receiver: ExternalValue, { method, args }: Call): Value | null {
   if (method === 'channels') return withChannels(args[0]);
   return method?.startsWith('get') === true ? null : receiver;

@@ -1,3 +1,4 @@
+/** Models Symfony Messenger: a dispatched message is handled at once (`sync`), or sent to a transport, which is a publish. */
 import { groupBy } from '../../../core/group.js';
 import { getOrMake } from '../../../core/memo.js';
 import { DEFAULT_STAMPS_PROVIDER, shortName } from '../../../ir/php.js';
@@ -28,12 +29,13 @@ import {
 export const MESSENGER = 'messenger';
 
 export const messengerState = modelState(() => ({
-  /** A number for each message class, by which the findings of one call are kept apart. */
+  /** A number from 1 for each message class, so that a call that may send several classes gets a finding for each. */
   parts: new Map<string, number>(),
   /** The buses on which each handler was seen to get a message through a transport. */
   queued: new Map<Listener, Set<string>>(),
 }));
 
+/** True if a bus has the `doctrine_transaction` middleware, which runs handlers in a transaction and flushes. */
 export function isTransactional({ messenger }: SymfonySettings, bus: string): boolean {
   return (messenger.buses.get(bus) ?? []).some((name) =>
     /(?:^|\.)doctrine_transaction$|\\DoctrineTransactionMiddleware$/.test(name),
@@ -49,12 +51,12 @@ interface Dispatch {
   readonly envelope: Envelope;
 }
 
-/** Evaluates `dispatch($message, $stamps)` on a bus; null is the default one. */
+/** Evaluates `dispatch($message, $stamps)` and returns the envelope. A null `bus` means the default bus. */
 export function dispatchMessage(state: InterpreterState, frame: Frame, bus: string | null, call: Call): Value {
   const settings = settingsOf(state, frame.file);
   const value = wrap(call.args[0] ?? UNKNOWN, call.args.slice(1));
   const gap = settingsGap(state, frame.file);
-  // Routing and middleware decide everything, so neither a write nor a publish can be ruled out.
+  // With incomplete configuration (`gap`), routing and middleware are unknown, so the call may both write and publish.
   if (gap !== undefined)
     frame.nodes.push(toDoubt(frame, call, 'write', gap), { ...toDoubt(frame, call, 'publish', gap), isTold: true });
   pushRisk(state, frame, call);
@@ -66,6 +68,7 @@ export function dispatchMessage(state: InterpreterState, frame: Frame, bus: stri
   return value;
 }
 
+/** Returns the effects of dispatching one envelope, inside the bus's transaction and deferred if a stamp says so. */
 function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   const { state, frame, call, settings, bus, envelope } = dispatch;
   const classes = messageClassesOf(state, frame.file, envelope.message);
@@ -93,7 +96,7 @@ function defaultsOf({ state, frame, call }: Dispatch, { value, ancestors }: Mess
   return openEnvelopes(wrap(value, [answerOf(state, frame, value, ['getDefaultStamps', call])]))[0];
 }
 
-/** Returns what happens for each class that the message may have. */
+/** Returns alternative lists of effects ("arms"): the handlers or sends for each class that the message may have. */
 function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): readonly (readonly Node[])[] {
   const { state, settings, envelope } = dispatch;
   if (classes.length === 0) return [unknownMessage(dispatch)];
@@ -114,6 +117,7 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
 /** With more candidate classes than this, a declared type such as `Command` does not tell which handler runs. */
 const MAX_GUESSES = 4;
 
+/** Returns the handlers' effects for one of the classes. With too many, the call is unresolved if any handler writes or publishes. */
 function handleOneOf(dispatch: Dispatch, classes: readonly MessageClass[]): readonly Node[] {
   const { state, frame, call, settings, bus } = dispatch;
   return collect(frame, () => {
@@ -133,7 +137,7 @@ function handleOneOf(dispatch: Dispatch, classes: readonly MessageClass[]): read
   });
 }
 
-/** A message without a transport is handled at once. */
+/** Classifies transports by destination. No transport means `sync`, and a broker takes precedence over `same-database`. */
 function destinationsOf(
   { messenger, connections }: SymfonySettings,
   transports: readonly (string | null)[],
@@ -143,6 +147,7 @@ function destinationsOf(
   return all.size === 0 ? ['sync'] : [...all];
 }
 
+/** Returns the effects for a message of unknown class: a publish if it may reach a transport, or else a possible write by its handler. */
 function unknownMessage(dispatch: Dispatch): readonly Node[] {
   const { settings, envelope, frame, call } = dispatch;
   const { routing, transports } = settings.messenger;
@@ -170,6 +175,7 @@ function handle(dispatch: Dispatch, message: MessageClass): readonly Node[] {
   return deliver(dispatch.state, dispatch.frame, delivery, dispatch.call);
 }
 
+/** Returns the publish effect, and records that the classes' handlers get messages through a transport. */
 function send(
   dispatch: Dispatch,
   classes: readonly MessageClass[],
@@ -216,7 +222,7 @@ interface LibrarySend {
   readonly classes: readonly MessageClass[];
 }
 
-/** Evaluates a call in which a library dispatches messages of its own. It also handles them, so only a transport matters. */
+/** Evaluates a call in which a library, such as Mailer, dispatches its own messages. It handles them itself, so only a send is added. */
 export function sendForLibrary(
   state: InterpreterState,
   frame: Frame,

@@ -20,7 +20,7 @@ import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.
 /** Library types that are modelled, or that never call project code after a write of their own. */
 const KNOWN_TYPE =
   /^[^\\]*$|Trait$|AwareInterface$|^Symfony\\Component\\(?:Console|Scheduler|Messenger\\Handler)\\|\\(?:AbstractController|AbstractFOSRestController|ServiceSubscriberInterface|ResetInterface)$|^Symfony\\Bundle\\FrameworkBundle\\(?:Controller|Command)\\/;
-/** Interfaces whose only methods list the listeners. */
+/** Interfaces whose only method lists listeners, such as `getSubscribedEvents`, so they cannot declare any other method. */
 const KNOWN_METHODS = /\\EventSubscriber(?:Interface)?$/;
 /** Attributes that are modelled, or that only describe code and cause no call after a write. */
 const KNOWN_ATTRIBUTE =
@@ -46,6 +46,7 @@ export function findOutsideCaller(state: InterpreterState, { file, span }: Funct
   if (listeners !== undefined)
     return listeners.map((each) => findDispatcher(state, each)).find((each) => each !== null) ?? null;
   if (handlersIn(state).has(key) || isSubscriber(state, { file, id: fact.id }) || isAction(fact)) return null;
+  // `isHidden` means private or protected.
   const [isCalled, isPublic] = [state.called.has(key), fact.isHidden !== true];
   // `vendor` is not read, so assume a library calls a method that overrides, has no caller, or may implement its interface.
   const type = !isCalled || overrides(fact) ? findLibraryType(state, ref) : findLibraryInterface(state, ref, fact);
@@ -69,7 +70,7 @@ function findLibraryAttribute(
   return attributes.find(({ name }) => !KNOWN_ATTRIBUTE.test(name) && findClass(state, file, name) === null)?.name;
 }
 
-/** Returns a library's interface that may declare a public method, since none of the project's does. */
+/** Returns a library interface of the class that may declare this public method, unless a project interface declares it. */
 function findLibraryInterface(state: InterpreterState, ref: ClassRef, fact: FunctionFact): string | undefined {
   if (fact.isHidden === true || fact.isStatic) return undefined;
   const { program } = state;
@@ -86,10 +87,12 @@ function findLibraryInterface(state: InterpreterState, ref: ClassRef, fact: Func
     : interfaces.find((each) => isLibraryType(each) && !KNOWN_METHODS.test(each.name))?.name;
 }
 
+/** True for an unmodelled library type. A null `declaration` means that the project does not declare it. */
 function isLibraryType({ name, declaration }: Ancestor): boolean {
   return declaration === null && !KNOWN_TYPE.test(name) && libraryTypeOf(name) === null;
 }
 
+/** Returns a phrase on why unseen code may dispatch a listener's event, or null if only analysed code does. */
 function findDispatcher(state: InterpreterState, listener: Listener): string | null {
   const { subject, file } = listener;
   const { called, perhapsCalled } = eventState(state);

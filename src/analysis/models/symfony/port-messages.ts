@@ -12,7 +12,7 @@ import { messageClassesOf } from './routing.js';
 
 const passed = modelState(() => ({ isNeeded: false, classes: new Map<string, Set<string>>() }));
 
-/** Turns recording on if the project imports a broker client. That takes bytes, so only the call of its wrapper shows the class. */
+/** Turns recording on if the project imports a broker client. A client takes bytes, so only calls of its wrapper (port) show the class. */
 export function watchPorts(state: InterpreterState): void {
   passed(state).isNeeded = [...state.program.importedModules()].some((name) =>
     /^(?:amqp|enqueue)/.test(libraryTypeOf(name) ?? ''),

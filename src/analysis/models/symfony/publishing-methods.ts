@@ -28,6 +28,7 @@ export function publishingMethods(
   ];
 }
 
+/** True if mails may go to a transport: the routing lists `*` or a Symfony class, or a configuration file was unreadable (`problems`). */
 function mayQueueMails({ problems, messenger }: SymfonySettings): boolean {
   return problems.length > 0 || [...messenger.routing.keys()].some((key) => /^(?:\*$|Symfony\\)/.test(key));
 }

@@ -28,6 +28,7 @@ export interface MessageClass {
 /** Returns the classes that a value may have; none if it is unknown. */
 export function messageClassesOf(state: InterpreterState, file: string, message: Value): readonly MessageClass[] {
   const seen = alternatives(message);
+  // Instances guessed from a declared type are a limited sample, so add the type's other implementations and subclasses.
   const others = seen.some((each) => each.kind === 'instance' && each.isGuess) ? classesLeftOut(seen) : [];
   const classes = [...seen, ...others.map((ref) => instanceOf(ref, true))].flatMap((value): readonly MessageClass[] => {
     if (value.kind === 'instance')
@@ -41,7 +42,7 @@ export function messageClassesOf(state: InterpreterState, file: string, message:
   return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
 }
 
-/** Returns the result of calling a message's method without arguments, as a library does during `call`. */
+/** Returns the result of `$message->name()`, which a library calls during `call`. The method's effects are discarded. */
 export function answerOf(
   state: InterpreterState,
   frame: Frame,
@@ -57,6 +58,7 @@ export function answerOf(
   return answer;
 }
 
+/** Where a message goes. `sync`: it is handled at once. `same-database`: a Doctrine transport on the default connection. */
 export type Destination = 'sync' | 'broker' | 'same-database';
 
 /** Returns the transports of a class as Messenger's SendersLocator does: a wildcard and then `#[AsMessage]` are fallbacks. */
@@ -90,6 +92,7 @@ export function destinationOf(
   defaultConnection = 'default',
 ): Destination {
   const own = name === null ? undefined : transports.get(name);
+  // Symfony's `outbox:` option names another transport, which stores the message first.
   const transport = own?.outbox == null ? own : transports.get(own.outbox);
   if (transport?.kind === 'sync') return 'sync';
   return transport?.kind === 'doctrine' && transport.connection === defaultConnection ? 'same-database' : 'broker';

@@ -1,3 +1,4 @@
+/** Finds the PHP methods that receive messages asynchronously: Messenger handlers behind a transport, and broker consumers. */
 import { oncePerObject } from '../../../core/memo.js';
 import { shortName } from '../../../ir/php.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
@@ -26,6 +27,7 @@ function queuedClassesOf(state: InterpreterState, handler: Listener): readonly s
     transportsOf(state, settings.messenger, { name, ancestors: ancestorsByName(state, file, name) }).some(isSent),
   );
   if (routed.length > 0) return routed;
+  // Without routing, a dispatch may still name a transport in a stamp, or another service may send the message.
   return messengerState(state).queued.has(handler) || (receivesFromOthers(settings) && !isSentHere(state, handler))
     ? classes
     : [];
@@ -35,7 +37,7 @@ export function isQueued(state: InterpreterState, handler: Listener): boolean {
   return queuedClassesOf(state, handler).length > 0;
 }
 
-/** Whether there is a broker transport to which nothing is routed, or that has a serializer of the project's own. */
+/** True if other services probably send messages here: a broker transport has nothing routed to it, or has a custom serializer. */
 const receivesFromOthers = oncePerObject(({ messenger: { transports, routing } }: SymfonySettings) =>
   [...transports].some(
     ([name, { kind, isForFailures, serializer }]) =>
@@ -45,7 +47,7 @@ const receivesFromOthers = oncePerObject(({ messenger: { transports, routing } }
   ),
 );
 
-/** True if a file other than the message's handlers and serializers imports its class. */
+/** Guesses that this project sends a handler's message: true if a file other than its handlers and serializers imports the class. */
 function isSentHere(state: InterpreterState, { subject }: Listener): boolean {
   const handlers = new Set(
     messageHandlersOf(state)

@@ -30,6 +30,7 @@ const ATTRIBUTES: Readonly<Record<string, readonly [tag: string, parameters: rea
   'Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsEntityListener': [ENTITY_LISTENER, ['event', 'method']],
 };
 
+/** The tag that autoconfiguration gives to a class that implements each interface. */
 const INTERFACES: Readonly<Record<string, string>> = {
   'Symfony\\Component\\Messenger\\Handler\\MessageHandlerInterface': MESSAGE_HANDLER,
   'Symfony\\Component\\Messenger\\Handler\\MessageSubscriberInterface': MESSAGE_HANDLER,
@@ -47,6 +48,7 @@ export function tagsOf(state: InterpreterState, ref: ClassRef): readonly Service
   return getOrMake(known(state), classKey(ref), () => [...configuredTags(state, ref), ...attributeTags(state, ref)]);
 }
 
+/** Returns the tags from service definitions, `resource:` and `_instanceof` entries, `#[AutoconfigureTag]` and known interfaces. */
 function configuredTags(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
   const { services, instanceTags, resourceTags } = settingsOf(state, ref.file);
   const name = nameOf(state, ref);
@@ -67,6 +69,7 @@ function configuredTags(state: InterpreterState, ref: ClassRef): readonly Servic
   return tags;
 }
 
+/** Reads `#[AutoconfigureTag('name', ['bus' => …])]`. The name defaults to `owner`, the type that has the attribute. */
 function autoconfiguredTag(state: InterpreterState, file: string, attribute: DecoratorFact, owner: string): ServiceTag {
   const given = attribute.args[1];
   const list = attributeArgument(attribute, 'attributes', 1) ?? given;
@@ -77,6 +80,7 @@ function autoconfiguredTag(state: InterpreterState, file: string, attribute: Dec
   };
 }
 
+/** Returns the tags from PHP attributes such as `#[AsMessageHandler]`, on the class or its methods. */
 function attributeTags(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
   const toTags = (file: string, attributes: readonly DecoratorFact[], method: string | null): readonly ServiceTag[] =>
     attributes.flatMap((attribute) => {
@@ -95,6 +99,7 @@ function attributeTags(state: InterpreterState, ref: ClassRef): readonly Service
   return [...toTags(ref.file, state.program.classFact(ref).decorators, null), ...onMethods];
 }
 
+/** Returns a tag's options, which Symfony also calls attributes. Options without a constant value are dropped. */
 function toAttributes(
   state: InterpreterState,
   file: string,

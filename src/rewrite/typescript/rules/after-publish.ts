@@ -1,4 +1,4 @@
-/** Rules for code that follows a publish in the span. After the rewrite, it runs before the message is sent. */
+/** Rules for code after a publish in the span (the statements that become one transaction). It will run before the message is sent. */
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { covers } from '../trace/span.js';
@@ -8,13 +8,14 @@ import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type Step
 import type { PlanState } from './plan-state.js';
 import { indexOf } from '../trace/step-index.js';
 
+/** Returns the first publish that may have run before a step. */
 export function findPublishBefore({ steps }: PlanState, step: Step): Step | undefined {
   return indexOf(steps)
     .publishes.before(step)
     .find((each) => !cannotFollow(each, step));
 }
 
-/** Refuses a publish whose message the code expects in the broker before the scope has sent it. */
+/** Refuses the rewrite if code expects a message in the broker before the commit, as in `queue.add(…); queue.getJob(id)`. */
 export function checkExpectations({ code, span, steps, verdict }: PlanState): void {
   for (const step of indexOf(steps).publishes.all) {
     const levels = levelsOf({ frame: step.frame, node: step.call });
@@ -29,7 +30,7 @@ export function checkExpectations({ code, span, steps, verdict }: PlanState): vo
   }
 }
 
-/** Refuses a loop that sleeps and polls the database after a publish. Its queries also prevent an early commit. */
+/** Refuses a loop that sleeps and polls the database after a publish: the message would wait for the loop, whose queries bar an early commit. */
 export function checkPolling(state: PlanState): void {
   const { steps, verdict } = state;
   const sleeps = (step: Step): boolean =>

@@ -35,7 +35,7 @@ function guessServer(subscriber: FunctionNode, { workspace }: Project, files: re
   );
 }
 
-/** Returns the RabbitMQ servers that a file creates, resolving their options across files and libraries. */
+/** Returns the RabbitMQ servers that a file creates, with options resolved across files and libraries. `isAutomatic`: `noAck` is on. */
 function serversIn(
   project: Project,
   file: string,
@@ -57,6 +57,7 @@ function serversIn(
         (ts.isPropertyAssignment(node) || ts.isParameter(node) || ts.isBindingElement(node)) &&
         node.name.getText() === 'noAck',
     );
+    // A helper may take the setting as a parameter: `rmqOptions(queue, false)`.
     const isGiven =
       options !== undefined &&
       ts.isCallExpression(options) &&

@@ -9,7 +9,10 @@ import { describe, isBeforeThrow, isInFailurePath, levelsOf, type ExternalStep }
 import { indexOf } from '../trace/step-index.js';
 import { AFTER_COMMIT, backgroundText } from '../../engine/questions/calls.js';
 
-/** Defers an unawaited call that queries until after the commit, or refuses. It would otherwise outlast the transaction. */
+/**
+ * Defers an unawaited call that queries, such as `void audit(order)`, until after the commit, or refuses: it would outlast the transaction.
+ * `isGuarded`: an earlier read decides whether it runs. `block`: the statements that hold that read and the call, if they can move.
+ */
 export function placeBackgroundWork(
   state: PlanState,
   step: ExternalStep,
@@ -42,6 +45,7 @@ export function placeBackgroundWork(
         mainEffectOf(state.code, each) === 'unknown' &&
         (!flowOf(each, true).isUnawaited || each.frame.kind === 'executor'),
     );
+  // `decide` asks the user; `assume` takes the default and notes it.
   if (mayBeAwaited || seesOtherValues(state, step)) verdict.decide(question);
   else verdict.assume(question, 'after', note);
   if (block === undefined) state.edits.defer(step.node, 'unawaited');

@@ -16,7 +16,7 @@ const BODY_AT: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   nats: { publish: 1 },
 };
 
-/** Whether the subscribers of a bus are given nothing but the body. */
+/** True if a bus gives its subscribers only the body, without headers. */
 export function hasOnlyBody({ bus }: Pick<Publish, 'bus'>): boolean {
   return bus === 'redis' || bus === 'graphql-subscriptions' || bus === 'nest-clientproxy';
 }
@@ -41,7 +41,7 @@ export function findBareBody(project: Project, publish: Publish): ts.Expression 
   return body === undefined ? null : findNonObject(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
 }
 
-/** Returns a publish call's arguments. Inside `captureCall`, they are in its `args` option. */
+/** Returns a publish call's arguments. Inside the `captureCall` wrapper of an earlier rewrite, they are in its `args` option. */
 function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
   const host = ts.findAncestor(
     call,
@@ -57,7 +57,10 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
     : call.arguments;
 }
 
-/** Returns the expression that shows a body to be a scalar or array, or null. `isValue`: it is serialized later, so a string is not JSON. */
+/**
+ * Returns the expression that shows a body to be a scalar or array, or null. Parameters are followed through `callers`, innermost last.
+ * `isValue`: the body is serialized later, so a `string` parameter is a scalar and not JSON text.
+ */
 function findNonObject(
   given: ts.Expression,
   callers: readonly (ts.CallExpression | null)[],
@@ -66,6 +69,7 @@ function findNonObject(
 ): ts.Expression | null {
   const node = unwrap(given);
   if (depth > 12) return null;
+  // A string that starts with `{` after its quote is taken for hand-written JSON.
   if (ts.isStringLiteralLike(node) || ts.isTemplateExpression(node))
     return /^.\s*\{/.test(node.getText()) ? null : node;
   if (ts.isNumericLiteral(node) || ts.isArrayLiteralExpression(node)) return node;

@@ -1,4 +1,7 @@
-/** Checks writes that bypass the transaction around them. They commit on their own today, but would share its connection in a scope. */
+/**
+ * Checks writes that bypass the transaction around them, as in `db.transaction(() => db.insert(…))`. They commit on their own today,
+ * but after the rewrite they would share its connection. `isJoined`: the pool sends every query to the outbox's transaction.
+ */
 import { isWithin } from '../../../core/place.js';
 import { bypassQuestion } from '../../engine/questions/databases.js';
 import { normalize, rowChangeOf } from '../trace/row-changes.js';
@@ -10,7 +13,7 @@ export function checkBypass(state: PlanState, write: QueryStep, isHeld: (step: Q
   const { code, steps, verdict, kind } = state;
   const own = lockedTableOf(state, write);
   const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isHeld);
-  // The run time makes a statement wait for a transaction that has locked rows of its table.
+  // The runtime library makes such a write wait for a transaction that has locked rows of its table. '' is an unknown table.
   const locked = earlier.flatMap((step) => lockedTableOf(state, step) ?? []);
   const waits = own !== null && locked.some((table) => table === own || table === '' || own === '');
   if (code.isJoined && kind === 'handler' && !waits)

@@ -1,4 +1,4 @@
-/** Rules for `catch` blocks whose behaviour changes when the commit and the sends move after the span. */
+/** Rules for `catch` blocks in the span, the statements that the rewrite wraps in a scope (a transaction followed by the sends). */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isInTry } from '../../../editing/ast.js';
@@ -31,7 +31,7 @@ import {
 
 /**
  * The commit and the sends happen after the span, so a `catch` inside it no longer sees them fail. Returns the name of
- * the callback that has to get an error of the scope, or null.
+ * the callback that must receive the scope's error (Express's `next`), or null. A frame without a parent is the handler's own.
  */
 export function checkCatches(state: PlanState): string | null {
   const { steps, verdict } = state;
@@ -50,7 +50,7 @@ export function checkCatches(state: PlanState): string | null {
   return checkCommitError(state);
 }
 
-/** If a `catch` in the span covers all writes, returns 'next' if that callback can take a commit error, or else asks the user. */
+/** If `catch` blocks in the span cover all writes, they miss a failed commit. Returns 'next' if that callback can take the error, or asks. */
 export function checkCommitError(state: PlanState): string | null {
   const { steps, span, verdict, kind } = state;
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
@@ -73,7 +73,7 @@ export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void
     );
 }
 
-/** Returns the levels in a `catch` that lead to a write or a publish, each with the first of those steps. */
+/** Returns the call-stack positions (levels) inside a `catch` that lead to a write or publish, each with the first such step. */
 const responsesAmong = oncePerObject((steps: readonly Step[]) => {
   const seen = new Set<Frame>();
   return steps
@@ -89,7 +89,7 @@ const responsesAmong = oncePerObject((steps: readonly Step[]) => {
     });
 });
 
-/** Whether a level is in a `catch` that gets the error of a publish. */
+/** True if `level`, a node in a call frame, is in a `catch` block or `.catch(…)` callback that receives the publish's error. */
 export function isInCatchOf(publish: PublishStep, level: Level): boolean {
   return (
     (level.frame.kind === 'catch' &&
@@ -165,6 +165,7 @@ function noteKeptVariables({ span: { statements }, verdict }: PlanState): void {
     );
 }
 
+/** Returns the `try` statements that swallow a step's error, innermost first. `isPromise`: the step fails by rejecting. */
 function catchesOf(step: Step, isPromise: boolean): readonly (Level & { readonly node: ts.TryStatement })[] {
   return flowOf(step, isPromise).swallowers.flatMap(({ frame, node }) =>
     ts.isTryStatement(node) ? { frame, node } : [],

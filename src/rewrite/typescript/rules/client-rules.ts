@@ -1,4 +1,4 @@
-/** Checks for ORM client setups whose queries cannot join the scope's transaction. */
+/** Detects ORM client setups whose queries cannot run in the transaction of a scope (`withOutbox` or `withInbox`). */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -55,7 +55,7 @@ const setups: readonly Setup[] = [
   },
 ];
 
-/** Checks that the clients behind the enlisted queries can join a transaction. */
+/** Checks that the clients of `queries`, which the rewrite puts into the transaction, can take part in one. */
 export function checkClients(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   for (const setup of setups) checkSetup(state, orm, queries, setup);
   if (orm.id === 'kysely' && !state.code.isJoined) checkDerivedKysely(state, queries);
@@ -66,9 +66,10 @@ export function checkClients(state: PlanState, orm: OrmRewriter, queries: readon
     );
 }
 
+/** Refuses if the queries' client has this setup, and asks if the client cannot be traced to its creation (`isComplete` is false). */
 function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], setup: Setup): void {
   const { code, verdict } = state;
-  // A joined client turns an extension's transaction into a savepoint. Yates shares one between requests.
+  // `joinPool` turns an extension's transaction into a savepoint. Yates, found as a call, still counts: it shares one between requests.
   const places = setup
     .find(code, orm)
     .filter((place) => setup.isOfPool || !code.isJoined || ts.isCallExpression(place));
@@ -96,13 +97,13 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
     });
 }
 
-/** Whether a node is part of what a constructor returns, so that every object of the class has it. */
+/** True for a node in `constructor() { return this.$extends(…) }`, which applies to every instance of the class. */
 function replacesInstance(node: ts.Node): boolean {
   const fn = enclosingFunction(node);
   return fn !== null && ts.isConstructorDeclaration(fn) && ts.findAncestor(node, ts.isReturnStatement) !== undefined;
 }
 
-/** Returns the client expression that a query starts from, unwrapping `enlist` and resolving parameters to arguments. */
+/** Returns a query's client, such as `db` in `enlist(db).insert(…)`, with parameters resolved to the caller's arguments. */
 export function rootOf(code: Code, { root, frame }: QueryStep): ts.Expression {
   const given = unwrap(root);
   const node =
@@ -139,6 +140,7 @@ function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.N
   });
 }
 
+/** Finds `drizzle(client)` calls whose client is one connection, such as pg's `new Client()`, and not a pool. */
 function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
   const isSingle = (node: ts.Node): boolean => {
     const made = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
@@ -190,7 +192,7 @@ function isOnTransaction(call: ts.CallExpression): boolean {
   return host !== null && ts.isCallExpression(host) && methodOf(host) === 'execute';
 }
 
-/** The scope tells pools apart by their Kysely objects, so all queries have to start from one. */
+/** Refuses or asks if queries may start from different Kysely objects: the scope would take each for a separate pool. */
 function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): void {
   const { code, verdict, kind, span } = state;
   const places = findDerivedKysely(code, null);

@@ -19,7 +19,11 @@ import {
 import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 
-/** Returns the statement before which the scope can commit so that an external call runs outside the transaction, or null. */
+/**
+ * Returns the handler's statement before which an early commit lets an external call run outside the transaction, or null.
+ * In `await save(); await charge(); await markPaid(); await publish();` that is `await charge();`.
+ * `lookups` are the reads that decide whether the call runs, and `block` the statements that hold them and the call.
+ */
 export function findBoundary(
   state: PlanState,
   step: ExternalStep,
@@ -27,6 +31,7 @@ export function findBoundary(
   lookups: readonly Level[],
 ): ts.Node | null {
   const { steps, span } = state;
+  // The node in the handler's own body that leads to the call.
   const top = levelsOf(step).at(-1) ?? step;
   const statement = block?.frame === top.frame ? block.statements[0] : statementOf(top.node)?.statement;
   if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
@@ -36,6 +41,7 @@ export function findBoundary(
   if (block === undefined && !lookups.every((each) => isUnder(each, place))) return null;
   const { publishes, positionOf } = indexOf(steps);
   const write = findLaterWrite(steps, step);
+  // An early commit is offered only if another write follows the call, with no publish in between.
   if (write === undefined) return null;
   const publish = publishes.after(step).find((each) => !cannotFollow(step, each));
   if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;

@@ -1,4 +1,7 @@
-/** Chooses, without asking the user, whether an external call runs inside the transaction or after the commit, preserving behaviour. */
+/**
+ * Chooses, without asking the user, whether an external call runs inside the transaction or after the commit, preserving behaviour.
+ * The span is the code that becomes the transaction. A `Level` is a node in one call frame. "Today" means before the rewrite.
+ */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -35,7 +38,7 @@ export interface DefaultPlace {
   readonly value: 'after' | 'inside';
   /** The explanation shown in the pull request. */
   readonly note: string;
-  /** The statements that wait for the commit together. */
+  /** The statements that are deferred together, if the call does not move alone. */
   readonly block?: GuardedBlock;
 }
 
@@ -49,12 +52,13 @@ export interface Freedom {
   canMove(block: GuardedBlock): boolean;
 }
 
-/** Calls that would wait for the commit together, and the code that holds them. */
+/** Calls that would be deferred together, and the expression or statements (`places`) that contain them. */
 interface Move {
   readonly calls: readonly ExternalStep[];
   readonly places: readonly [Level, ...Level[]];
 }
 
+/** Returns the placement of a call that is safe without asking, or null if the user must decide. */
 export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
   if (step.role !== 'other' && step.role !== 'timer') return null;
   if (freedom.canStay && isInOwnTransaction(state, step))
@@ -91,7 +95,7 @@ function findDefaultMove(state: PlanState, step: ExternalStep, freedom: Freedom)
   return null;
 }
 
-/** True if a call already runs in the code's own transaction before any send, and the scope adds no later work that could roll back. */
+/** True if a call already runs in the legacy code's transaction before any send, and the rewrite adds no later work that could roll back. */
 function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
   const writes = writesBefore(state, step);
   const [first] = writes;
@@ -158,6 +162,7 @@ function justifyMove(state: PlanState, move: Move): string | null {
   }
   if (effect === 'notice' && isContained)
     return `${named} is a notice, so it is sent after the commit, in the old order.`;
+  // The error is swallowed in the moved code, by `.catch(…)` or by a `try` whose code also reads the result.
   const isOnlyLogged =
     isContained &&
     flows.every(({ reader }, at) => reader !== null || caughtBy[at]?.node.kind === ts.SyntaxKind.CallExpression);
@@ -187,7 +192,7 @@ export function isHandled(place: Level): boolean {
   return levelsOf(place).some((level) => level.frame.kind === 'retry' || catches(level));
 }
 
-/** True if the span goes on to read a cache that some calls change, and would then get the old entry. */
+/** True if the span later reads a cache that `calls` change. With the calls deferred, it would get the old entry. */
 function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]): boolean {
   const change = calls.find((call) => usesCache(code, call) && !isReadEffect(mainEffectOf(code, call)));
   if (change === undefined) return false;
@@ -272,6 +277,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
     levelsOf(place).some((level) => {
       const { frame, node } = level;
       if (
+        // A library's `storage.run(store, callback)` sets an async context that deferred code would lose.
         frame.site !== null &&
         ts.isCallExpression(frame.site) &&
         /^run(?:With)?$/.test(methodOf(frame.site)) &&
@@ -294,7 +300,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
   );
 }
 
-/** False only for a call of unknown code that shows no sign of synchronously mutating something that the span uses later. */
+/** True if a call may synchronously mutate something that the span uses later. Only a call of unknown code with no such sign gives false. */
 function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   const { node, frame } = step;
   if (!ts.isCallExpression(node) || calledBy(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
@@ -313,10 +319,12 @@ function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   );
 }
 
+/** Returns the whole property path that a name is part of, such as `order.customer.id` for `order`. */
 function pathAround(node: ts.Node): ts.Node {
   return ts.isPropertyAccessExpression(node.parent) ? pathAround(node.parent) : node;
 }
 
+/** True if a call only reads, and its result does not depend on the uncommitted writes or the unsent message. */
 function isHarmlessRead(state: PlanState, step: ExternalStep): boolean {
   const effects = effectsOf(state.code, step);
   // After a publish, a loop may be waiting for what the subscriber does.

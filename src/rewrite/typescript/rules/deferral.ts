@@ -1,4 +1,4 @@
-/** Decides whether a call can be deferred with `afterCommit`, and makes that edit. */
+/** Decides whether a call can be deferred until after the commit, as `afterCommit(() => call())`, and makes that edit. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../editing/scope.js';
@@ -12,6 +12,7 @@ import { indexOf } from '../trace/step-index.js';
 
 import { assignedBy } from './repeatable.js';
 
+/** Returns how the legacy code treats a call: it does not await it, swallows its error (`caught`), or lets the error propagate. */
 export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
   return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
 }
@@ -31,7 +32,7 @@ export function findLaterWrite(steps: readonly Step[], step: Step): Step | undef
     .find((each) => !cannotFollow(step, each));
 }
 
-/** True if a call can be deferred: nothing reads its result, and a callback can evaluate its arguments. */
+/** True if nothing reads a call's result and its arguments have no `await`. `return res.json(…)` and `return resolve(…)` also qualify. */
 export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
   const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
@@ -51,6 +52,7 @@ export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   return isPlain && !settles && (statement === 'discarded' || isAnswer || isOutcomeLogged(use.node));
 }
 
+/** Returns the identifiers in a node that refer to local variables or parameters, each with its declaration. */
 export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
   return identifiersIn(node).flatMap((name) => {
     const declaration = findVariable(name, name.text);
@@ -61,6 +63,7 @@ export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier
 /** Whether a call reads a variable that may have changed by the commit. */
 export function readsChangingVariable({ node, frame }: Level): boolean {
   const assigned = assignedNames(frame.fn);
+  // `for (let i = …)` gives each iteration its own variable.
   const isPerRound = (declaration: ts.Node): boolean =>
     ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
   return localsIn(node).some(
@@ -100,7 +103,7 @@ export function onlyLogs(root: ts.Node): boolean {
   );
 }
 
-/** True for an awaited `Promise.allSettled` of which only the failures are logged. The run time logs those of a deferred call. */
+/** True for `const results = await Promise.allSettled(…)` if only failures are logged. The runtime library logs those of a deferred call. */
 function isOutcomeLogged(awaited: ts.Node): boolean {
   const { parent } = awaited;
   if (!ts.isVariableDeclaration(parent) || !/^await Promise\.allSettled\(/.test(awaited.getText())) return false;
@@ -127,6 +130,7 @@ export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: Ex
   return ts.isArrayLiteralExpression(own.parent) && steps.some(isOther) ? own : whole;
 }
 
+/** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */
 export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
   const use = useOf(step.node);
   const node = deferredExpression({ steps }, step);
@@ -137,7 +141,7 @@ export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, 
       'external-await',
       `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
     );
-  // The callback holds the whole expression, with its own `catch`.
+  // A chained `.catch(…)` moves into the callback with the call, so it does not count for the mode.
   const mode = modeOf({
     ...flow,
     swallowers: flow.swallowers.filter(

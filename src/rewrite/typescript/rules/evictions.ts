@@ -22,6 +22,7 @@ const actionsBelow = outlineOf(
 export function checkEvictions(state: PlanState): void {
   checkRemembered(state);
   for (const [eviction, calls] of findEvictions(state)) {
+    // Fillers are the functions that load rows into this cache. Without one, only `looksLikeCache` suggests that it is a cache.
     const fillers = findFillers(state.code, eviction);
     if (fillers.length === 0 && !looksLikeCache(eviction)) continue;
     const question: Decision = {
@@ -45,7 +46,7 @@ export function findCacheChanges(state: PlanState): readonly Change[] {
   return [...evictions, ...findRemembered(state).map((node) => ({ node, calls: [] }))];
 }
 
-/** Returns what clears shared state after the first write, each with the calls that lead to it. */
+/** Returns nodes such as `cache.delete(id)` that clear shared state after the first write, each with the calls that lead to it. */
 function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonly ts.Node[]> {
   const write = steps.find(isWrite);
   const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
@@ -107,6 +108,7 @@ function checkRemembered(state: PlanState): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'cache'), ...cacheEntryQuestion(describe(entry)) });
 }
 
+/** Returns assignments that may memoize a write's result in a field or module variable, such as `this.id ??= await insert()`. */
 function findRemembered(state: PlanState): readonly ts.Node[] {
   const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
     if (node.end < write.end) return false;

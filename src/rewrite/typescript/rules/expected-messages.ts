@@ -10,7 +10,7 @@ import { describe, type Frame } from '../trace/trace.js';
 /** Methods of BullMQ jobs that depend on child jobs. The names are distinctive enough without the receiver's type. */
 const READS_CHILDREN = /^(?:moveToWaitingChildren|get(?:Failed)?ChildrenValues|getDependenciesCount)$/;
 
-/** The methods that look at a broker's messages, by the packages of its client. */
+/** The methods that inspect a broker's messages, by client package. */
 const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
   [
     /^(?:bullmq|bull|bee-queue)$/,
@@ -24,8 +24,8 @@ const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
 const MAX_DEPTH = 4;
 
 /**
- * Returns why a publish cannot be deferred, or null. `sites` are the client's call and the calls that lead to it.
- * `isEarly` tells whether a call in one of their functions would run before the send.
+ * Returns why a publish cannot be deferred, or null. `sites` are the broker client's call and its callers, innermost first.
+ * `isEarly` is true for a call that would run before the deferred send, such as `queue.getJob(id)` after `queue.add(…)`.
  */
 export function findExpectation(
   code: Code,
@@ -78,7 +78,7 @@ function namesParent(code: Code, site: ts.Node): boolean {
   return ts.isCallExpression(site) && site.arguments.some(visit);
 }
 
-/** Returns the call sites plus the transitive callers of the outermost one, up to `MAX_DEPTH` levels. */
+/** Returns the sites, the calls that take their functions as callbacks, and up to `MAX_DEPTH` levels of callers of the outermost one. */
 function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {
   const hostOf = (site: ts.Node): readonly ts.Node[] => {
     const host = enclosingFunction(site)?.parent;
@@ -123,7 +123,7 @@ const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly t
   );
 });
 
-/** Whether the source shows that two calls are made on queues of different names. */
+/** True if two calls are on queues with different literal names, as in `new Queue('mail')` and `new Queue('sms')`. */
 function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
   const [one, other] = calls.map(({ expression }) => {
     const written = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;

@@ -1,4 +1,4 @@
-/** Builds the choices and the recommendation for the `external` question: where should an external call run? */
+/** Builds the choices and the recommendation for the question of where an external call, such as an HTTP request, runs after the rewrite. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { flowOf } from '../trace/flow.js';
@@ -15,6 +15,7 @@ import { mainEffectOf, type Effect } from '../trace/outside-effects.js';
 import type { Question } from '../../../core/outcome.js';
 import { AFTER_COMMIT, INSIDE } from '../../engine/questions/calls.js';
 
+/** Builds the choice "inside the transaction". `losesEvent`: a caught failure skips the publish. `isNewWait`: it is not awaited today. */
 export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
   const last = code.isJoined
     ? 'If it takes more than a minute, the scope commits early.'
@@ -45,7 +46,7 @@ export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order + describeDifferences(state, step, late !== '') };
 }
 
-/** Describes the observable changes in behaviour if a call is deferred. */
+/** Describes how behaviour changes if a call is deferred. `hasNamedArgument`: the text already warns about one of its arguments. */
 function describeDifferences(state: PlanState, step: ExternalStep, hasNamedArgument: boolean): string {
   const { externals, publishes } = indexOf(state.steps);
   const follows = (other: Step): boolean => !cannotFollow(step, other);
@@ -69,12 +70,14 @@ export function afterWriteChoice(state: PlanState, call: ExternalStep, { node }:
   };
 }
 
+/** The wording of each choice in the question's text. */
 export const PLACES: Readonly<Record<string, string>> = {
   after: 'after the commit',
   inside: 'inside the transaction',
   'commit-before': 'after a commit of the writes before it',
 };
 
+/** For each kind of effect, the phrase that tells the user why the call's position matters. */
 const EFFECTS: Readonly<Record<Effect, string>> = {
   payment: 'calls a payment provider',
   storage: 'changes stored files',

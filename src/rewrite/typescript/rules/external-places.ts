@@ -30,12 +30,12 @@ import { useOf } from '../trace/uses.js';
 import { indexOf } from '../trace/step-index.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../engine/questions/calls.js';
 
-/** Asks about a batching loader, which runs a whole batch in the async context of its first caller. */
+/** Asks about a batching loader such as DataLoader, which runs a whole batch in the async context of its first caller. */
 function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'loader', node), ...loaderQuestion(describe(node)) });
 }
 
-/** True if a call starts before a write but holds the transaction open, because the scope must wait for the work around it. */
+/** True if a call starts before a write but holds the transaction open: it is in unawaited (`detached`) work that the commit must wait for. */
 function outlastsWrite({ steps }: PlanState, step: Step, { detached }: Flow): boolean {
   const { queries, publishes, writes } = indexOf(steps);
   return detached.some(
@@ -49,6 +49,7 @@ function outlastsWrite({ steps }: PlanState, step: Step, { detached }: Flow): bo
 /** Decides where each external call runs. `deferred` holds the calls already deferred together with a send. */
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
   const { steps, verdict } = state;
+  // Marks are calls that record progress, such as `markProcessed(id)`.
   const marks = checkSharedState(state);
   checkEvictions(state);
   checkPolling(state);
@@ -58,6 +59,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   for (const step of indexOf(steps).externals.all) {
     if (placed.has(step) || runsOnlyInTests(step)) continue;
     if (step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step, deferred.has(step));
+    // `lookups` are reads that decide whether the call runs. `block` holds both, and is placed once, at its `subject`.
     const block = guards.blocks.get(step);
     const lookups = guards.lookups.get(step) ?? [];
     if (deferred.has(step) || (block !== undefined && block.subject !== step)) continue;
@@ -69,6 +71,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       if (state.kind === 'subscriber' || followsWrite(state, step)) askAboutLoader(state, step);
       continue;
     }
+    // The role `answer` is an acknowledgement in a subscriber, and a response to the request elsewhere.
     const isAcknowledgement = step.role === 'answer' && state.kind === 'subscriber';
     if (isInCatch(step) && !isAcknowledgement) {
       if (step.role === 'other' && followsWrite(state, step))
@@ -92,7 +95,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       continue;
     }
     const published = findPublishBefore(state, step);
-    // A response that ends the handler before its publish follows the commit today, too.
+    // An early `return res.json(…)` between the write and the publish runs after the commit today, so it is deferred.
     const isLastResponse =
       step.role === 'answer' &&
       step.frame.parent === null &&
@@ -120,6 +123,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
     const boundary = mustDefer ? null : findBoundary(state, step, block, lookups);
     const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
+    // The choices, in order of preference. Deferring comes last if a later write depends on the call's success.
     const [first, ...rest] = [
       ...(canDefer && dependent === undefined ? [afterChoice(state, step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
@@ -174,7 +178,7 @@ function misfitMessage({ node, role }: ExternalStep): string {
     : `${describe(node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`;
 }
 
-/** Refuses a lock that is released before the commit. Returns the external calls that record progress, which must wait for it. */
+/** Refuses a lock that is released before the commit. Returns the external calls that record progress and so must wait for the commit. */
 function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMap<Step, ts.Node> {
   const { releases, marks, markingCalls } = findSharedChanges(
     code,

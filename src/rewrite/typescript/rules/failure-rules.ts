@@ -1,4 +1,4 @@
-/** Decides whether an error in a handler rolls its writes back, or the scope keeps them as the legacy code does. */
+/** Decides whether an error rolls a handler's writes back, or its scope (`withOutbox`) gets `keep: true` and keeps them as today. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
@@ -32,7 +32,7 @@ export function keepChoice({ kind }: PlanState): Choice {
   return kind === 'subscriber' ? { ...KEEP, text: `${KEEP.text} ${again}` } : KEEP;
 }
 
-/** Returns a write or publish that records a failure and must survive the error, if the scope can keep it. */
+/** Returns a write or publish that must survive an error, as in `catch (e) { await markFailed(); throw e; }`, if the scope can keep it. */
 export function findFailureRecord(state: PlanState): Step | undefined {
   const isKept = (step: Step): boolean => (isPublish(step) ? !isLeftAlone(state, step) : isWrite(step));
   return canCommitSoFar(state) ? state.steps.find((step) => isKept(step) && precedesError(step)) : undefined;
@@ -46,7 +46,7 @@ export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
   return !canCommitSoFar(state) || uses.every((each) => !followsWrite(state, each));
 }
 
-/** Returns whether the scope keeps its work after an error. A write that survives a deliberate `throw` today is kept by default. */
+/** Returns whether the scope gets `keep: true`. A write that survives a deliberate `throw` today is kept by default. */
 export function checkThrows(state: PlanState): boolean {
   const { steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
@@ -101,6 +101,7 @@ function followsPublish({ steps }: PlanState, step: Step): boolean {
   return last !== undefined && isPublish(last);
 }
 
+/** True for an uncaught `throw` that would newly roll back an earlier write. Throws in converters and publish helpers do not count. */
 function undoesWrite(state: PlanState, step: Step): boolean {
   if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
   const { queries, publishes } = indexOf(state.steps);
@@ -115,7 +116,7 @@ function undoesWrite(state: PlanState, step: Step): boolean {
 
 const COUNT = String.raw`(?:rowCount|affected(?:Rows)?|count|(?:matched|modified|deleted)Count|num(?:Updated|Deleted)Rows)`;
 
-/** True if a `throw` runs only where a write has reported that it changed no row. */
+/** True if a `throw` runs only when the write changed no row, as in `const r = await update(…); if (r.rowCount === 0) throw …`. */
 function changedNoRow(write: Step, step: Step): boolean {
   const { parent } = step.node;
   const guard = ts.isBlock(parent) ? parent.parent : parent;
@@ -129,6 +130,7 @@ function changedNoRow(write: Step, step: Step): boolean {
   // An upsert or a query with several writes can change rows that it does not count.
   if (!isInside(findVariable(guard, name) ?? guard, result) || /upsert|\bwith\b/i.test(query)) return false;
   if (!/update|delete|patch|destroy|\.del\(|crement\(/i.test(query)) return false;
+  // The condition may also test the whole result: `if (!updated)`, after `const updated =` or `const [updated] =`.
   const isWhole =
     ts.isIdentifier(result.name) || (ts.isArrayBindingPattern(result.name) && result.name.elements.length === 1);
   if (new RegExp(`^${COUNT}$`).test(path.join('.') || name))

@@ -37,7 +37,7 @@ export interface GuardedBlock {
 }
 
 export interface Guards {
-  /** For each call, the reads that guard it and run after a write. */
+  /** For each call, the reads after a write that decide whether it runs, each as a node in a call frame. */
   readonly lookups: ReadonlyMap<Step, readonly Level[]>;
   readonly blocks: ReadonlyMap<Step, GuardedBlock>;
 }
@@ -64,6 +64,7 @@ export function findGuards(state: PlanState, deferred: ReadonlySet<Step>): Guard
   return { lookups, blocks };
 }
 
+/** Returns the smallest deferrable block that holds a call and its guarding reads, or null if it would hold other work too. */
 function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lookups']): GuardedBlock | null {
   const own = lookups.get(step) ?? [];
   const frame = own.at(-1)?.frame ?? step.frame;
@@ -126,6 +127,7 @@ function growBlock(frame: Frame, nodes: readonly ts.Node[]): Statements | null {
     ...assigned,
   ].filter((node) => !statements.some((each) => isInside(node, each)));
   if (missing.length > 0) return growBlock(frame, [...nodes, ...missing]);
+  // In a callback, `return` leaves only the block. That is safe only without a value, and if the block ends the function.
   const returnsValue = exits.some((exit) => ts.isReturnStatement(exit) && exit.expression !== undefined);
   return exits.length > 0 && (returnsValue || !isTail(rest.at(-1) ?? first, frame.fn)) ? null : statements;
 }
@@ -160,10 +162,12 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
   );
 }
 
+/** Returns how an error thrown in the block propagates, and whether the callers await it. */
 export function flowOfBlock({ frame, statements }: GuardedBlock): Flow {
   return flowOf({ frame, node: statements[0] }, false);
 }
 
+/** Returns a sentence for the user's question that names the calls that move along with the block's subject. */
 export function describeBlock(block: GuardedBlock | undefined): string {
   if (block === undefined) return '';
   const others = block.calls.filter((each) => each !== block.subject).map(({ node }) => describe(node));

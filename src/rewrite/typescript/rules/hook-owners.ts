@@ -14,11 +14,12 @@ const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] =
   [/^(?:save|upsert|findOrCreate)$/, /(?:Delete|Destroy|Restore)$/],
 ];
 
+/** Marks a write that also changes related models, as in `Order.create(values, { include: [Item] })`. */
 const NESTED = /\binclude\b|[rR]elatedQuery/;
 /** Sequelize's association methods, such as `user.addRole(…)`, which the scan treats as reads. */
 const OF_ASSOCIATION = /\.\$?(?:set|add|remove|create)\w*\(/;
 
-/** Returns the hooks that the writes may trigger. Narrows only for Sequelize and Objection, whose hooks and plain writes concern one model. */
+/** Returns the hooks that the writes may trigger. Filters only for Sequelize and Objection (`knex`), whose plain writes concern one model. */
 export function narrowHooks(
   { code, steps, findings }: PlanState,
   hooks: readonly FunctionNode[],
@@ -40,12 +41,14 @@ export function narrowHooks(
       return !isOfOtherOperation && !isOfOtherClass(code, hook, target);
     }),
   );
+  // A hook that writes may trigger any other hook.
   const writesMore = own.some((hook) =>
     code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
   );
   return writesMore ? hooks : own;
 }
 
+/** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */
 function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   const owner = ts.isClassLike(parent) ? parent.name?.text : undefined;
   if (owner === undefined || target === null || owner === target || !/^\w+$/.test(owner + target)) return false;

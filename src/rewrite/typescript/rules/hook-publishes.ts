@@ -1,4 +1,4 @@
-/** Defers publishes in entity hooks, which would otherwise be sent before the commit. The hook remains a dual write. */
+/** Wraps publishes in ORM hooks such as `afterCreate` in `afterCommit`. They get no outbox row, so the hook remains a dual write. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -16,6 +16,7 @@ import { PUBLISH_AFTER_COMMIT, hookPublishText } from '../../engine/questions/ca
 /** Change-tracking members that a hook can read, and that the ORM resets after the write. */
 const CHANGE_TRACKING =
   /\b(?:changed|previous|_previousDataValues|isNewRecord|isModified|modifiedPaths|isNew|changeSet|databaseEntity)\b/;
+/** Names that may hold the write's transaction, which has ended by the time a deferred query runs. */
 const HANDLES = /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
 
 /** Defers the publishing calls of a hook. Returns false, without an edit, if one of them cannot wait. */
@@ -46,7 +47,7 @@ export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: 
   return true;
 }
 
-/** Returns the outermost calls of a function itself that lead to a publish. */
+/** Returns the hook's outermost calls that lead to a publish, not counting those in nested functions. */
 function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.CallExpression[] {
   const publishes = code.context.analysis.callsIn(rangeOf(hook)).filter(({ effects }) => effects.publish);
   const calls: ts.CallExpression[] = [];
@@ -58,6 +59,7 @@ function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.C
   return calls;
 }
 
+/** True if a hook's call can be deferred: its result is unused, and nothing that it reads changes or ends before the commit. */
 export function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
   const use = useOf(call);
   const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;

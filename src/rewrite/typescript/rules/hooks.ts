@@ -1,4 +1,4 @@
-/** Rules for ORM entity hooks, such as `afterCreate`, that the span's writes trigger. */
+/** Rules for ORM hooks, such as `afterCreate`, that are triggered by writes in the span (the code that becomes one transaction). */
 import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -56,7 +56,10 @@ const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly Fun
   return found;
 });
 
-/** Checks hooks that publish, query or call out, as they now run before the commit. Without a joined pool, their queries use another connection. */
+/**
+ * Checks hooks that publish, query or make external calls, since the rewrite makes them run before the commit.
+ * Unless `joinPool` sends all queries to the transaction (`isJoined`), a hook's queries use another connection.
+ */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
@@ -116,7 +119,7 @@ function isCommitHook(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'afterCommit';
 }
 
-/** Places a hook's external call without asking, if it can: reads stay, unawaited calls and cache evictions are deferred. */
+/** Places a hook's external call without asking: reads stay, unawaited calls and cache evictions are deferred. False if it cannot. */
 function isPlacedByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep): boolean {
   const { code, verdict, edits, steps } = state;
   const { node, frame } = step;
@@ -150,7 +153,7 @@ function toHookQuestion(code: Code, node: ts.Node, what: string): Decision {
   };
 }
 
-/** Finds uses of after-commit hooks. Omits Sequelize's `afterCommit`, which the run time defers. */
+/** Finds the service's after-commit hooks, such as `runOnTransactionCommit`. Omits Sequelize's `afterCommit`, which our runtime defers. */
 const findCommitHooks = oncePerService((code, _: null) => {
   const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
   return findInSources(code, names, ts.isIdentifier).filter(
@@ -167,6 +170,7 @@ export function catchesQueryError(state: PlanState, functions: readonly ts.Node[
   });
 }
 
+/** Traces a function on its own, and returns its queries, publishes and external calls. The tracer's refusals are discarded. */
 const stepsOf = oncePerView((code: Code, fn: FunctionNode): readonly Step[] => {
   const statements = fn.body === undefined ? [] : [fn.body];
   return new Tracer(code, [], new Verdict({})).trace({ parent: null, site: null, kind: 'root', fn, statements });
@@ -187,6 +191,7 @@ const sourcesWithHooks = oncePerService((code, names: RegExp): readonly Source[]
   );
 });
 
+/** Returns the names that may register a function as a hook: its own, its decorators', and `pre`, `save`, `pre:save` for `.pre('save', fn)`. */
 function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
   const { parent } = fn;
   const registered = ts.isCallExpression(parent)

@@ -4,11 +4,11 @@ import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, findCall } from '../../../editing/ast.js';
 import { isTestFile, type Project } from '../../../editing/project.js';
 
-/** Buses that have a place for the id in every message. */
+/** Buses that have headers, attributes or job options in every message. */
 const WITH_HEADERS =
   /^(?:kafkajs|node-rdkafka|amqplib|amqp-connection-manager|golevelup-rabbitmq|bullmq|aws-s[qn]s|nats|azure-service-bus|google-pubsub)$/;
 
-/** Whether a quiet scope puts the id into the body of this publish. If the code does not tell, it may. */
+/** True if a quiet scope (the default rewrite) may put the id into this message's body, because the call offers no headers. */
 export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus' | 'span'>): boolean {
   const text = project.source(span.file)?.text.slice(span.start, span.end) ?? '';
   if (bus === 'redis') return !/\.xadd\(/i.test(text);
@@ -16,7 +16,7 @@ export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus'
   return !WITH_HEADERS.test(bus) || text.includes('MessageStructure');
 }
 
-/** Whether all of Nest's transports in the project have headers, and Nest's own serializer. */
+/** True if all Nest transports in the project support headers, and none sets a custom `serializer`. */
 export function hasNestHeaders(project: Project): boolean {
   const texts = project
     .filesMentioning('Transport.')
@@ -50,6 +50,7 @@ function isInQuietScope(project: Project, { publish }: Finding): boolean {
   return /\bquiet\s*:\s*true\b/.test(options.at(-1)?.getText() ?? '');
 }
 
+/** Returns the options of a `withOutbox(options, …)` call, or of a method's `@WithOutbox(options)` decorator. */
 function scopeOptionsOf(node: ts.Node): ts.Expression | undefined {
   const calls = ts.isMethodDeclaration(node) ? decoratorsOf(node).map(({ expression }) => expression) : [node];
   return calls.filter(ts.isCallExpression).find(({ expression }) => /\b[wW]ithOutbox$/.test(expression.getText()))

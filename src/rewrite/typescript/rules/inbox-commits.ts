@@ -1,4 +1,4 @@
-/** Decides whether a subscriber may commit partway through its work. */
+/** Decides whether a subscriber wrapped in `withInbox` may commit partway through its work, although deliveries can be duplicated. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { assignedNames, declaredNames, referencedNames } from '../../../editing/scope.js';
@@ -26,8 +26,8 @@ export function canCommitInboxBefore(state: PlanState, statement: ts.Node): bool
 }
 
 /**
- * True if a duplicate delivery would also do the rest of the work. One that finds the first part done, as after a claim, and exits or
- * takes another branch, would record the message, and the first delivery would then stop as its duplicate.
+ * True if a duplicate delivery would also run the code from `statement` on. If it saw the committed part, as in `if (!claimed) return`,
+ * and exited or branched, it would record the message as handled, and the first delivery would then stop as the duplicate.
  */
 function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean {
   const earlier: ts.Node[] = span.statements.filter(({ end }) => end <= statement.pos);
@@ -41,6 +41,7 @@ function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean 
     else if (!passesErrors) return false;
   }
   const queries = steps.filter(isQuery).map((step) => (levelsOf(step).at(-1) ?? step).node);
+  // The variables that depend on the result of an earlier query.
   const found = new Set<string>();
   const readsFound = (node: ts.Node): boolean => [...referencedNames(node)].some((name) => found.has(name));
   for (const each of earlier.toSorted((one, other) => one.pos - other.pos).filter(ts.isStatement))

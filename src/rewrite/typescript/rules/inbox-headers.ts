@@ -1,4 +1,4 @@
-/** Whether an inbox can read an id that is not in the body of its message. */
+/** Checks whether a subscriber's `withInbox({ message }, …)` can read a message id from a header, an attribute or a job's options. */
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Subscriber } from '../../../core/finding.js';
 import type { Span } from '../../../core/place.js';
@@ -11,12 +11,12 @@ import { serviceOf } from '../../../workspace/services.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 
 /**
- * `no-scope`: it is not a `withInbox` in the subscriber. `body-only`, `wrapper`: it is given only the body, by the subscriber or
- * by a wrapper. `older-inbox`: its run time does not know that place. `no-attributes`: its client does not ask SQS for them.
+ * `no-scope`: the subscriber has no `withInbox`. `body-only`, `wrapper`: the subscriber, or a wrapper that calls it, passes only the body.
+ * `older-inbox`: the generated runtime is too old to look there. `no-attributes`: the SQS client does not request the attributes.
  */
 export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'older-inbox' | 'no-attributes';
 
-/** Returns what keeps the inbox of a Node subscriber of this workspace from reading such an id, or null if it can. */
+/** Returns why a Node subscriber's inbox cannot read an id outside the body, or null if it can. */
 export function findHeaderObstacle(
   workspace: Workspace,
   services: readonly ServiceConfig[],
@@ -24,6 +24,7 @@ export function findHeaderObstacle(
 ): HeaderObstacle | null {
   const project = projectOf(workspace);
   const service = serviceOf(services, subscriber.file);
+  // `forwardsTo` is the function that the subscriber delegates to, and `via` a wrapper's call of the subscriber.
   const message = [subscriber.span, subscriber.forwardsTo?.span]
     .map((span) => (span === undefined ? undefined : findMessageOption(project, span)))
     .find((each) => each !== undefined);
@@ -37,7 +38,7 @@ export function findHeaderObstacle(
   return lacksAttributes(project, service, subscriber) ? 'no-attributes' : null;
 }
 
-/** SQS returns only the attributes that a receiver names. */
+/** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
 export function lacksAttributes(project: Project, { root }: ServiceConfig, { bus }: Subscriber): boolean {
   const asks = (file: string): boolean =>
     !isTestFile(file) && /essageAttributeNames\s*:\s*\[[^\]]*['"](?:All|\.?\*|eventId)['"]/.test(textOf(project, file));
@@ -48,6 +49,7 @@ function textOf(project: Project, file: string): string {
   return project.source(file)?.text ?? '';
 }
 
+/** Returns the `message` option of the first `withInbox` call in a source range. */
 function findMessageOption(project: Project, span: Span): ts.Expression | undefined {
   const source = project.source(span.file);
   const isInbox = (node: ts.Node): boolean =>
@@ -97,6 +99,7 @@ function passesClientMessage(project: Project, via: Span): boolean {
   return rest.some(isFromMessage) || (first !== undefined && isClientMessage(unwrap(first), { bus: 'kafkajs' }));
 }
 
+/** True for `fromMessage(message, body)`, the runtime helper that links a parsed body to its message, so an inbox finds the headers. */
 export function isFromMessage(node: ts.Node): node is ts.CallExpression {
   return ts.isCallExpression(node) && node.expression.getText() === 'fromMessage';
 }

@@ -1,4 +1,4 @@
-/** Writes that bypass the usual methods of their driver. Only a joined pool with a run time of 0.4.0 or later reaches them. */
+/** Writes that bypass their driver's usual query methods. They enter the transaction only with `joinPool` and a runtime of 0.4.0 or later. */
 import { callsIn } from '../../../editing/ast.js';
 import { describe, isWrite } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
@@ -11,6 +11,7 @@ const INDIRECT_WRITES = new Set([
   'postgres:Sql.file',
 ]);
 
+/** Refuses the rewrite if such a write, for example a prepared statement's `execute()`, would commit on its own. */
 export function checkIndirectWrites({ code, steps, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   for (const call of steps.filter(isWrite).flatMap(({ node }) => callsIn(node))) {

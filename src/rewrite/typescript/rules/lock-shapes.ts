@@ -14,17 +14,19 @@ import { findVariable } from '../../../editing/scope.js';
 import { isTelemetry, methodOf, isLogging } from '../trace/external-calls.js';
 import { fileOf } from '../trace/trace.js';
 
+/** Names that suggest a lock. `block`, `clock` and `Locker` do not match. */
 const LOCK =
   /(?<![bBcC])lock|Lock(?!er)|LOCK|[mM]utex|[sS]emaphore|\b[sS]ema?\b|\blease|Lease|[sS]ynchroni[sz]ed|[eE]xclusive/;
 const ACQUIRE = /^_?(?:acquire|obtain|lock|tryLock|tryAcquire|take|enter|waitFor\w+)/;
 const RELEASE = /^_?(?:release|unlock|unLock|relinquish)/;
 /** Methods that release a lock if the callee's name or an argument mentions one, as in `redis.del(lockKey)`. */
 const DROP = /^_?(?:del|delete|remove|unlink|free|drop|clear|leave|eval|evalsha|evalSha)(?:[A-Z_]|$)/;
+/** Receivers whose `release()` returns a connection or the like, not a lock. */
 const CONNECTION = /(?:client|conn(?:ection)?|runner|session|pool|db|tx|trx|reader|writer)[!?]?$/i;
 const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubscribe|abort|rollback|commit)/;
 const CACHE = /cache|memo/i;
 
-/** Whether a call releases a lock, by its names or by where its function or receiver comes from. */
+/** True if a call seems to release a lock: by name, as in `mutex.release()`, or as the counterpart of an earlier awaited call. */
 export function releasesLock(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
@@ -107,22 +109,22 @@ export function isInFinally(node: ts.Node): boolean {
   );
 }
 
-/** A decorator such as `@Lock()`, or a `using` of a lock: it releases at the end of its function or block. */
+/** True for a decorator such as `@Lock()`, or `using lock = …`. Both release the lock at the end of their function or block. */
 export function holdsLock(node: ts.Node): boolean {
   if (ts.isDecorator(node)) return LOCK.test(node.getText().replace(/\([^]*/, ''));
   const isUsing = ts.isVariableStatement(node) && (node.declarationList.flags & ts.NodeFlags.Using) !== 0;
   return isUsing && (LOCK.test(node.getText()) || /\bacquire/.test(node.getText()));
 }
 
-/** What a node does to a set, a flag or a key that requests share. */
+/** An access to a set, flag or key that requests share, such as `busy.has(id)`, `busy.add(id)` or `this.running = false`. */
 export interface StateAccess {
   /** `test` reads it, `take` claims it so that others are kept out, `put` writes it, `drop` gives it up, and `wait` sleeps until it changes. */
   readonly action: 'test' | 'take' | 'put' | 'drop' | 'wait';
-  /** The same for all accesses to that state in one file. */
+  /** Identifies the accessed state by its file and source text, as in `jobs.ts:this.busy`. */
   readonly state: string;
-  /** The function whose variable it is. Null for a field, a module's variable or a client that is passed in. */
+  /** The function that declares the state's variable. Null for a field, a module's variable or a client that is passed in. */
   readonly owner: FunctionNode | null;
-  /** The text of the key, if there is one. */
+  /** The source text of the key, such as `id` in `busy.add(id)`, or an empty string. */
   readonly key: string;
 }
 
@@ -231,6 +233,7 @@ function isBusyList(list: ts.Expression): boolean {
     );
 }
 
+/** Returns the target of an assignment, `++`, `--` or `delete`. `isDrop`: it is cleared or decreased, as in `busy = false`. */
 function changeOf(node: ts.Node): { readonly changed: ts.Expression; readonly isDrop: boolean } | null {
   if (ts.isDeleteExpression(node)) return { changed: node.expression, isDrop: true };
   if (ts.isPostfixUnaryExpression(node) || ts.isPrefixUnaryExpression(node)) {
@@ -258,7 +261,7 @@ function isTested(call: ts.CallExpression): boolean {
     : conditionOf(holder) !== undefined;
 }
 
-/** True if state is used like a lock: a branch on it throws, waits or exits without returning it, as a cache would. */
+/** True if a branch on this state throws, waits or exits, as in `if (busy) return`. Returning the state itself suggests a cache instead. */
 const isUsedAsLock = oncePerObject((target: ts.Node): boolean => {
   const text = target.getText();
   const mentions = (root: ts.Node): boolean =>
@@ -299,7 +302,7 @@ function conditionOf(node: ts.Node): ts.Expression | undefined {
 const PROGRESS =
   /^(?:updateData|checkpoint|(?:save|store|record|set|update|write|commit)\w*(?:Step|Stage|Phase|Checkpoint|Cursor|Offset|Watermark)|(?:mark|set|record|flag)\w*(?:Done|Processed|Handled|Seen|Completed?))$/;
 
-/** Whether a call, by its name, records how far the work has come. */
+/** True if a call's name suggests that it saves a checkpoint, as in `saveCursor(…)`, `markProcessed(…)` or `job.updateData(…)`. */
 export function recordsProgress(call: ts.CallExpression): boolean {
   const method = methodOf(call);
   const callee = unwrap(call.expression);

@@ -1,4 +1,4 @@
-/** Finds the model of a value, and its fields, by their names in the source. */
+/** Guesses from names and types which ORM model a value in a message has, and lists the model's fields, for warnings about secrets. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -28,6 +28,7 @@ export function findModelOf(code: Code, value: ts.Node, written: ts.Node): Model
   return null;
 }
 
+/** True if a query returns only some columns or an aggregate, and not a whole row. */
 function isProjection(query: ts.Node): boolean {
   return /\b(?:select|attributes|omit|pluck|count|aggregate)\s*[:(]/.test(query.getText());
 }
@@ -85,6 +86,7 @@ function injectedNamesOf({ expression, name }: ts.PropertyAccessExpression): rea
   return member?.type?.getText().match(/\w+/g) ?? [];
 }
 
+/** Returns the Prisma model, model class, or `define(…)` or `model(…)` call whose name has this stem, or null. */
 const findModel = oncePerService((code, stem: string): Model | null => {
   if (!/^\w+$/.test(stem)) return null;
   const mention = new RegExp(String.raw`(?:class\s+|(?:define|model)\b[^(\n]*\(\s*['"])${stem}`, 'i');
@@ -115,6 +117,7 @@ function toModel(code: Code, node: ts.ClassDeclaration | ts.CallExpression, stem
   if (name === undefined || toStem(name) !== stem) return null;
   const fields = ts.isClassDeclaration(node) ? fieldsOfClass(code, node, 0) : keysOf(code, node.arguments[1], 0);
   const { text } = node.getSourceFile();
+  // A field that `toJSON` deletes never reaches the message.
   const isHidden = (field: string): boolean =>
     /toJSON|\$formatJson/.test(text) && text.match(/(?<=\bdelete \w+\.)\w+/g)?.includes(field) === true;
   return { name, fields: fields.filter((field) => !isHidden(field)) };

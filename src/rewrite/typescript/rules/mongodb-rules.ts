@@ -1,3 +1,4 @@
+/** Rules for moving a handler's writes into a MongoDB transaction: replica sets, unsupported collections and write conflicts. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { rootOf } from './client-rules.js';
@@ -15,9 +16,9 @@ import { collectionQuestion, conflictQuestion, replicaSetQuestion } from '../../
 
 const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a replica set.';
 
-/** Checks what a transaction of MongoDB changes for the writes of a span. */
+/** Runs the MongoDB checks on the span, the statements that become the transaction. */
 export function checkMongodb(state: PlanState): void {
-  // Then the writes are in a transaction already.
+  // The handler's own transaction already holds the writes, so nothing changes.
   if (state.span.isInTransaction === true) return;
   checkReplicaSet(state);
   checkCollections(state);
@@ -41,11 +42,12 @@ export function checkCollections(state: PlanState): void {
   for (const write of state.steps.filter(isWrite)) checkCollection(state, write);
 }
 
+/** Asks the user if an update can now fail with a write conflict that is not retried. */
 function checkConflicts(state: PlanState): void {
   const { code, steps, verdict } = state;
   const writes = steps.filter(isWrite);
   const update = writes.find((write) => !isInsert(code, write));
-  // A joined client retries the first statement on a conflict, and all statements where that is safe.
+  // After `joinPool`, a conflict in the first statement is retried, and the whole transaction too if it has no other side effects.
   const isRepeated =
     code.isJoined &&
     ((update === writes[0] &&
@@ -87,7 +89,7 @@ function isInsert(code: Code, step: QueryStep): boolean {
   );
 }
 
-/** MongoDB refuses a write to a capped or time series collection in a transaction. */
+/** Refuses a write to a capped or time series collection, which MongoDB forbids in a transaction. Asks if a name is unknown. */
 function checkCollection(state: PlanState, write: QueryStep): void {
   const { code, findings, verdict } = state;
   const special = findSpecialCollections(code, null);
@@ -131,13 +133,14 @@ function modelsOf(code: Code, query: ts.Node, root: ts.Node, depth = 0): readonl
   });
 }
 
-/** Reads `'Reading'`, a constant, or `Reading.name`. */
+/** Returns the model names that an argument may be: a literal `'Reading'`, a constant, or `Reading.name`. */
 function namesIn(code: Code, node: ts.Node | undefined): readonly string[] {
   return (node === undefined ? [] : endsOf(code, node)).flatMap((end) =>
     ts.isStringLiteralLike(end) ? end.text : (/^(\w+)\.name$/.exec(end.getText())?.[1] ?? []),
   );
 }
 
+/** A capped or time series collection. `option` is the setting that makes it one. */
 interface SpecialCollection {
   readonly option: ts.Node;
   /** The names of the collection and its models. Empty if unknown. */
@@ -146,6 +149,7 @@ interface SpecialCollection {
 
 const SPECIAL = /\b(?:timeseries|capped)\b/;
 
+/** Finds `capped` or `timeseries` in `new Schema(…, options)`, `@Schema(options)`, `schema.set(…)` and `createCollection(…)`. */
 const findSpecialCollections = oncePerService((code, _: null): readonly SpecialCollection[] => {
   const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
   const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] =>

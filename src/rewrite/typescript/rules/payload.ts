@@ -25,10 +25,11 @@ export function payloadNotes(code: Code, findings: readonly Finding[]): readonly
   ];
 }
 
+/** An expression that goes into a message, with the call frame in which its parameters are resolved. */
 interface Part {
   readonly node: ts.Node;
   readonly frame: Frame | null;
-  /** It is the message or is spread into it, as opposed to the value of one field. */
+  /** True if the expression is the message or is spread into it; false for the value of one field. */
   readonly isWhole: boolean;
 }
 
@@ -49,12 +50,13 @@ function partsOf(code: Code, publish: Publish): readonly Part[] {
   return (site?.arguments ?? []).map((node) => ({ node, frame, isWhole: false }));
 }
 
-/** An object, such as a row, that goes into a message whole and not field by field. */
+/** An object, such as a row, that goes into a message whole and not field by field. `model` is null if its fields are unknown. */
 interface Held {
   readonly node: ts.Node;
   readonly model: Model | null;
 }
 
+/** Returns the whole objects in a part of a message, such as `user` in `{ id, user }` or `{ ...user }`. Skips ids and options. */
 function findRecords(code: Code, part: Part, depth: number): readonly Held[] {
   if (depth > MAX_DEPTH || !ts.isExpression(part.node)) return [];
   if (/^[\w.]*(?:opt(?:ion)?s|config|settings|headers)$/i.test(part.node.getText())) return [];

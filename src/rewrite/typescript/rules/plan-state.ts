@@ -1,3 +1,4 @@
+/** The state that the rewrite rules share. The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`. */
 import { oncePerObject } from '../../../core/memo.js';
 import type { Finding } from '../../../core/finding.js';
 import type { Choice } from '../../../core/outcome.js';
@@ -24,18 +25,20 @@ export interface PlanState {
   /** In a subscriber's scope the transaction is open from the start. */
   readonly kind: 'handler' | 'caller' | 'subscriber';
   readonly span: Region;
+  /** The span's queries, publishes and external calls, including those of its callees, in execution order. */
   readonly steps: readonly Step[];
+  /** Collects refusals, questions for the user and notes. */
   readonly verdict: Verdict;
   readonly edits: SpanEdits;
 }
 
 export type Statements = readonly [ts.Statement, ...ts.Statement[]];
 
-/** The edits that rules can request from the rewrite form. */
+/** The edits that rules can request. Each form (style of rewrite) implements them. */
 export interface SpanEdits {
-  /** Puts a query into the transaction, by its root, or makes the transaction wait for work that is not awaited. */
+  /** Wraps a node: `enlist(db)` puts a query into the transaction, and `waitFor(promise)` delays the commit for unawaited work. */
   wrap(node: ts.Node, name: 'enlist' | 'waitFor'): void;
-  /** Makes a call wait for the commit. */
+  /** Defers a call until after the commit. */
   defer(node: ts.Node, mode: SendMode): void;
   /** Defers consecutive statements until after the commit. Undefined if the form does not support it. */
   deferBlock?(statements: Statements, mode: SendMode): void;
@@ -49,7 +52,7 @@ export function writesBefore(state: PlanState, step: Step): readonly Step[] {
   return indexOf(state.steps).writes.all.filter((write) => mayPrecede(state, write, step));
 }
 
-/** Whether one of `writesBefore` passes a test. */
+/** True if a write that passes `test` may have run before a step. */
 export function followsWrite(state: PlanState, step: Step, test: (write: Step) => boolean = () => true): boolean {
   return indexOf(state.steps).writes.all.some((write) => mayPrecede(state, write, step) && test(write));
 }
@@ -76,7 +79,7 @@ const supportsCommitSoFar = oncePerObject(({ context }: Code): boolean =>
   supports(context.workspace, context.service, 'commitSoFar'),
 );
 
-/** The id of a question about this handler, and about one call that it reaches. */
+/** Returns the id under which the user's answer is stored, for a question about this handler and optionally one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {
   const file = call === undefined || fileOf(call) === handler.file ? [] : fileOf(call).split('/').slice(-1);
   const callee = call === undefined ? [] : [calleeOf(call)];
@@ -95,7 +98,7 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
   const common = questionId(kind, fileOf(call), holders, calleeOf(call));
   const { verdict, steps } = state;
   const fits = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
-  // If so, the answer under that id is about the handler's own call of the same function.
+  // True if a call in the handler's body has the same id, so that the answer under `own` may be about that call.
   const isTaken = (): boolean =>
     steps.some(
       (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
@@ -112,7 +115,7 @@ export function callQuestionId(state: PlanState, kind: string, call: ts.Node, ch
   if (answer === undefined || values.includes(answer)) return id;
   const isRepeat =
     state.steps.filter(({ node }) => node === call).length > 1 && (answer === 'after' || values.includes('after'));
-  // One call cannot both stay and wait for the commit.
+  // A call that is reached twice cannot both stay and be deferred, so it keeps one id. Others get their choices as a suffix.
   return isRepeat ? id : `${id}:${values.join('.')}`;
 }
 
@@ -128,4 +131,5 @@ const ancestorNames = oncePerObject((node: ts.Node): string => {
 
 const calleeOf = oncePerObject((call: ts.Node): string => call.getText().replace(/^this\.|\([^]*/g, ''));
 
+/** How the legacy code treats a deferred call: it awaits it and lets errors propagate, catches its errors, or does not await it. */
 export type SendMode = 'awaited' | 'caught' | 'unawaited';

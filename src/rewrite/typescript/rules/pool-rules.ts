@@ -1,4 +1,4 @@
-/** Checks that a span's queries use the connection pool and the database that hold the outbox. */
+/** Checks that a handler's queries use the outbox's database and the joined pool: the connection pool that is passed to `joinPool`. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
 import { Code } from '../trace/code.js';
@@ -20,15 +20,16 @@ import { findUnqualifiedTables } from '../../../workspace/tenants.js';
 import { filesIn } from '../../../workspace/workspace.js';
 import { sharedLibraryQuestion } from '../../engine/questions/databases.js';
 
-/** Whether the source shows that all these queries use the joined pool. */
+/** True if the source proves that all these queries use the joined pool. `hasRival`: another pool also looks like the main one. */
 export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
   const { chosen, others, isSingle, isProven, hasRival } = choosePool(code);
-  // `useDb` leads to another database without a pool of its own.
+  // Mongoose's `useDb` switches to another database without creating a pool.
   if (chosen.length === 0 || !isSingle || hasRival || isInSources(code, '.useDb(')) return false;
   if (others.length === 0) return true;
   // A hand-written `joinPool` call may join any of the pools.
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
+  // True for a replica's pool, or one that stays local to a function that does not lead to the handler.
   const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
     namesReplica(name) ||
     ((lifetime === 'call' || (lifetime === 'unknown' && isProven && !isHandedOn(at, name))) &&
@@ -68,7 +69,7 @@ function isHandedOn(at: ts.Node, name: string): boolean {
   );
 }
 
-/** The scopes of other services that do not share this one's run time, each with the calls that lead to it. */
+/** Returns the `withOutbox` and `withInbox` scopes of services with another copy of the runtime, each with the calls that lead to it. */
 const findForeignScopes = oncePerService((code, _: null) =>
   code.context.services
     .filter(({ outbox, orm }) => orm === code.context.service.orm && !code.isGenerated(`${outbox}/`))
@@ -96,6 +97,7 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
 /** Warns or asks if several applications run this library: its rows go to each one's database, but its relay reads only one. */
 export function checkRunners({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
+  // A library and two applications make at least three services.
   const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);
   const runners = isApplication
     ? []
@@ -119,6 +121,7 @@ export function checkRunners({ code, verdict }: PlanState): void {
     });
 }
 
+/** Refuses a service with a database per tenant, and refuses or warns if it has a schema per tenant and its outbox tables name no schema. */
 export function checkTenants({ code, verdict }: PlanState): void {
   const databases = findTenantDatabases(code, null);
   if (databases !== null) verdict.refuse('several-data-sources', databases);
@@ -127,6 +130,7 @@ export function checkTenants({ code, verdict }: PlanState): void {
   else if (tables !== null) verdict.refuse('no-outbox', `${tables.message} ${tables.fix}`);
 }
 
+/** Refuses a Drizzle `withReplicas(…)` client that is not joined: its reads would miss the transaction's writes. */
 export function checkReplicas({ code, verdict }: PlanState): void {
   const found = findUnjoinedRouter(code.context.workspace, code.context.service);
   if (found !== null)

@@ -1,4 +1,7 @@
-/** Rules that put a span's queries into the scope's transaction, or refuse those that cannot join it. */
+/**
+ * Rules that put the queries of the span (the statements that `withOutbox` or `withInbox` wraps) into that scope's transaction, or refuse.
+ * With a joined pool (`isJoined`), queries enter it unchanged; otherwise each needs `enlist(…)`. "Today" means before the rewrite.
+ */
 import { transactionsOf, type Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -41,6 +44,7 @@ import {
 export function enlistQueries(state: PlanState): boolean {
   const { steps, verdict, edits, code } = state;
   const queries = steps.filter(isQuery).filter((step) => isRelevant(state, step));
+  // Queries whose error is swallowed or that run after a failure. For those in `fatal`, swallowing the error also skips a publish.
   const caught: QueryStep[] = [];
   const fatal: QueryStep[] = [];
   for (const step of queries) {
@@ -120,7 +124,10 @@ function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'table-lock', node), ...tableLockQuestion(describe(node)) });
 }
 
-/** Decides whether a write is kept when a caught query error skips its publish. Savepoints apply to all queries or none, so with them it cannot roll back. */
+/**
+ * Returns whether an earlier write still commits when a caught query error skips its publish.
+ * Savepoints apply to all queries or none, so with `hasSavepoints` a rollback is not on offer.
+ */
 function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoints: boolean): boolean {
   if (query === undefined) return false;
   const { verdict, kind, code } = state;
@@ -162,13 +169,14 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
   );
 }
 
+/** Makes the commit wait for an unawaited query with `waitFor` (`detached`), or refuses if its promise cannot be followed (`lost`). */
 function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flow): void {
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
   const isIdle = step.isLazy && !use.isStarted;
   if (code.isJoined && isIdle && isRunLater(state, step)) return;
   if (code.isJoined && isIdle && lost !== null && isStillBuilder(step, lost)) {
-    // A read takes part wherever it is run. A write has to be run at the end of the chain.
+    // A read uses the transaction wherever its builder is executed. A write must be awaited at the end of the builder chain.
     const end = { frame: lost.frame, node: chainEndOf(lost.node) };
     if (step.action === 'read' || !flowOf(end, true).isUnawaited) return;
   }
@@ -330,7 +338,7 @@ function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: Qu
   );
 }
 
-/** Every write that the scan reports has to be one of the traced queries, in a transaction that the span opens or in none. */
+/** Checks that each write that the scan reports is a traced query, and refuses or notes transactions that the span does not open. */
 function checkCovered(state: PlanState): void {
   const { findings, steps, verdict, span, host, kind, code } = state;
   const queries = steps.filter(isQuery);
@@ -378,6 +386,7 @@ function checkCovered(state: PlanState): void {
       'unknown-call',
       `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs. Await it in a statement of its own.`,
     );
+  // Look for a transaction that callers pass in, such as a parameter `trx` or `options.transaction`.
   const handle = host.parameters.map(({ name }) => name.getText());
   const isGiven = (node: ts.Node): boolean => {
     const isPath = ts.isIdentifier(node) || ts.isPropertyAccessExpression(node);
@@ -401,7 +410,7 @@ function checkCovered(state: PlanState): void {
     );
 }
 
-/** Whether a write runs between a transaction's begin and its commit, and does not name it. */
+/** True if a write runs between a transaction's begin and its commit, but is not passed that transaction. */
 function isBesideTransaction(state: PlanState, step: QueryStep): boolean {
   return (
     state.code.isJoined &&
@@ -412,7 +421,7 @@ function isBesideTransaction(state: PlanState, step: QueryStep): boolean {
   );
 }
 
-/** Whether the call in a transaction's callback that leads to a step is given that transaction. */
+/** True if the transaction is passed towards a step, as `tx` is in `db.transaction((tx) => save(tx))`. */
 function passesHandle(step: Step): boolean {
   const level = levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
   const handle = level?.frame.fn.parameters[0]?.name.getText();

@@ -1,16 +1,16 @@
-/** Rules for calls that remove messages from the broker. */
+/** Rules for calls that remove messages from the broker, such as `queue.remove(jobId)`. Their steps have the role `queue`. */
 import { cannotFollow } from '../trace/branches.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { describe, sharesLoop, isPublish, type ExternalStep, type Step } from '../trace/trace.js';
 import { removalQuestion } from '../../engine/questions/calls.js';
 
-/** True if a publish can follow the removal. It must then run before the commit, or it could remove the job that the relay added. */
+/** True for a removal that a publish can follow. The removal must run before the commit, or it could remove the job that the relay added. */
 export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
   const follows = (each: Step): boolean => isPublish(each) && !cannotFollow(step, each);
   return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
 }
 
-/** Refuses a removal unless it precedes every publish or is on another branch: the relay cannot preserve their order. */
+/** Asks about a removal that precedes every publish or is on another branch. Refuses any other: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
   const isApart = (publish: Step): boolean =>

@@ -1,4 +1,4 @@
-/** Decides whether a scope can safely be retried after a deadlock or a write conflict. */
+/** Decides whether the body of `withOutbox` or `withInbox` (a scope) can safely be retried after a deadlock or a write conflict. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -15,7 +15,7 @@ const PURE_FUNCTIONS =
   /^(?:JSON\.\w+|Math\.\w+|Object\.(?:keys|values|entries|fromEntries)|Array\.(?:isArray|from)|Promise\.(?:all|resolve)|Buffer\.from|Date\.now|String|Number|Boolean|BigInt|parseInt|parseFloat|pLimit|(?:crypto\.)?randomUUID)$/;
 const PURE_METHODS =
   /^(?:map|flatMap|filter|some|every|includes|join|split|slice|concat|trim|to[A-Z]\w*|getTime|indexOf|startsWith|endsWith|substring|replace(?:All)?|pad(?:Start|End)|flat|has|hasOwnProperty|equals)$/;
-/** These do only what their callback does. */
+/** Array methods that have no side effects other than those of their callback. */
 const ITERATORS = /^(?:forEach|find|findIndex|reduce)$/;
 const PURE_PACKAGES = /^(?:uuid|nanoid|ulid|date-fns|dayjs|luxon|bson|slugify|http-errors)$/;
 /** Packages that only build parts of a query. */
@@ -26,7 +26,7 @@ const STATIC_CALL =
 const MAX_DEPTH = 4;
 
 /**
- * True if a joined scope can be retried after a rollback, because its only side effects are queries and publishes.
+ * True if a scope on a pool passed to `joinPool` can be retried after a rollback, because its only side effects are queries and publishes.
  * Returns false when unsure.
  */
 export function isRepeatable(state: PlanState): boolean {

@@ -18,6 +18,7 @@ export function checkRetries(state: PlanState): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'retry'), ...retryQuestion(describe(count.parent)) });
 }
 
+/** True for a use of the delivery count, such as `job.attemptsMade`, outside `catch` blocks and logging calls. */
 function isCountInWork(node: ts.Node): boolean {
   const isAside = (each: ts.Node): boolean => ts.isCatchClause(each) || (ts.isCallExpression(each) && isLogging(each));
   return ts.isIdentifier(node) && DELIVERY_COUNT.test(node.text) && ts.findAncestor(node, isAside) === undefined;

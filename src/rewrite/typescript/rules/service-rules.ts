@@ -1,4 +1,7 @@
-/** Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. */
+/**
+ * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox.
+ * The span is the code that becomes that transaction. `isJoined`: the pool is passed to `joinPool`, so its queries take part unchanged.
+ */
 import { isOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -52,7 +55,7 @@ export function withPoolLibrary(state: PlanState): PlanState {
   return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
 }
 
-/** Checks that all queries of the span go to the one database that holds the outbox. Returns their ORM, or null if there is none. */
+/** Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits. */
 export function checkDatabase(given: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
   checkForeignScopes(given);
   checkRunners(given);
@@ -121,7 +124,7 @@ function isBelowMongoose({ code, kind }: PlanState, { orm }: QueryStep): boolean
   return orm.id === 'mongodb' && code.isJoined && kind === 'handler' && hasOnlyMongooseClient(workspace, service);
 }
 
-/** Mongoose 5 runs on callbacks, which only a joined connection and native promises keep in their scope. */
+/** Mongoose 5 uses callbacks, which stay in the right transaction only with a joined connection and native promises. */
 function checkMongoose5({ code, verdict }: PlanState): void {
   const [replaced] = sourcesWith(
     code,
@@ -158,6 +161,7 @@ function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): v
     );
 }
 
+/** Refuses if the generated code has no scope functions, because the outbox or its `delivery` column is missing. */
 export function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
   if (hasScope(workspace, service)) return;
   if (!hasTableCode(workspace, service, 'outbox'))
@@ -172,6 +176,7 @@ export function checkOutbox({ workspace, service }: CodemodContext, verdict: Ver
     );
 }
 
+/** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
 function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
   const nameOf = ({ root }: QueryStep): string | undefined => {
@@ -207,7 +212,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     id: questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
     ...poolQuestion({ pools: [...new Set(pools)].join(', '), queries: listOf(queries), isJoined: code.isJoined }),
   };
-  // The scope of a joined pool leaves other pools alone, and sends its messages itself if it has seen no write.
+  // A precondition is enough: other pools stay outside the transaction, and messages are sent directly if it has seen no write.
   if (
     code.isJoined &&
     state.kind === 'handler' &&
@@ -221,6 +226,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
   else verdict.decide(question);
 }
 
+/** Returns the file of each pool's creation. Chosen pools are listed twice unless they are one per process, so they count as several. */
 function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
   const { chosen, others, isSingle } = choosePool(code);
   const made = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));

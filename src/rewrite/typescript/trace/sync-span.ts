@@ -1,4 +1,7 @@
-/** Spans of functions that are not async: a chain of promises that nobody awaits, and callback style. */
+/**
+ * Finds and traces the span (the code to wrap in a transaction) of a function that uses a promise chain or Node-style callbacks.
+ * `anchors` are the writes and publishes that the span must contain.
+ */
 import { CALLBACK_PARAMETER } from '../../../analysis/heuristics/control-flow.js';
 import { ts } from '../../../core/typescript.js';
 import { hasEffect, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
@@ -16,10 +19,11 @@ import type { Tracer } from './tracer.js';
 export interface CallbackWork {
   /** The name of that callback. */
   readonly name: string;
-  /** What runs, in order. A `failure` is a deliberate call of the callback with an error. */
+  /** The pieces of code to trace, in execution order. A `failure` is a deliberate call of the callback with an error. */
   readonly parts: readonly (Frame | { readonly failure: ts.Node; readonly frame: Frame })[];
   /** Where the callback is called with an error, or passed to a `catch`. */
   readonly failures: readonly ts.Expression[];
+  /** The calls of the callback without an error, such as `callback(null, order)`. */
   readonly successes: readonly ts.CallExpression[];
 }
 
@@ -30,7 +34,7 @@ export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts
   if (chain !== null) return { ...span, chain };
   const [first] = span.statements;
   const statements = [first, ...span.list.statements.filter(({ pos }) => pos >= first.end)] as const;
-  // Only a joined pool ends a transaction whose callback has thrown, and so never calls back.
+  // Code that throws in a callback never calls back. Only with `joinPool` does its transaction still end.
   const canWait = code.isJoined && span.list === span.fn.body && !hasNext(span.fn);
   const callbacks = canWait ? readCallbackWork(code, span.fn, statements) : null;
   return callbacks === null ? span : { ...span, statements, isReturned: true, callbacks };
@@ -49,7 +53,7 @@ export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]
   return chain === null ? null : { fn, statements: [chain], isReturned: true, chain };
 }
 
-/** Lists what a span does. */
+/** Returns the steps of a span, such as its queries and publishes, in execution order. */
 export function traceSpan(
   newTracer: () => Tracer,
   { fn, statements, chain, callbacks, isInTransaction = false }: StatementSpan | ExpressionSpan,
@@ -76,7 +80,7 @@ function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.
   return found !== undefined && methodOf(found) === 'then' && isHandled ? found : null;
 }
 
-/** Returns the continuations that hold all anchors, outermost first. */
+/** Returns the `.then`, `.catch` and `.finally` calls of a chain that contain all anchors, outermost first. */
 function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.CallExpression[] {
   const links: ts.CallExpression[] = [];
   let node = chain;
@@ -92,6 +96,7 @@ function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.Call
   return links;
 }
 
+/** Parses the body of `function (…, callback)`, or returns null. Each `read…` helper records its parts and returns whether it matched. */
 function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
   const name = fn.parameters.at(-1)?.name.getText() ?? '';
   const parts: CallbackWork['parts'][number][] = [];
@@ -111,6 +116,7 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     return failures.push(call.expression) > 0;
   };
 
+  /** Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function. */
   const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
     const [work, next, given] = [findCallbackified(code, call), call.arguments.at(-1), call.arguments.slice(0, -1)];
     const query = findChain(code, call);
@@ -132,7 +138,7 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     );
   };
 
-  /** `publish().then(() => callback(null)).catch(callback)`, or the same with a second argument of `then`. */
+  /** Reads `publish().then(() => callback(null)).catch(callback)`, or the same with a second argument of `then`. */
   const readPromise = (host: FunctionNode, call: ts.CallExpression): boolean => {
     const then = methodOf(call) === 'catch' ? receiverOf(call) : call;
     if (then === null || !ts.isCallExpression(then) || methodOf(then) !== 'then') return false;

@@ -1,3 +1,4 @@
+/** Detects services that create a connection pool for each tenant's database, as in `pools.set(tenant, new Pool({ database: tenant }))`. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -11,7 +12,7 @@ import { describe } from './trace.js';
 /** Options that can differ between pools of one database. */
 const SAME_DATABASE = /^(?:options|searchPath|search_path|schema|name|application_name|max|min|log\w*)$/;
 
-/** Returns why a service cannot have one outbox, if it writes to a database for each tenant. */
+/** Returns a refusal message if the service has a database per tenant, or null. `chosen` are the pools picked for the outbox, if any. */
 export const findTenantDatabases = oncePerService((code: Code, _: null): string | null => {
   const { chosen, others } = choosePool(code);
   const pools = chosen.length > 0 ? chosen : others;
@@ -20,6 +21,7 @@ export const findTenantDatabases = oncePerService((code: Code, _: null): string 
   return `${describe(first.maker)} makes a pool for each tenant's database. Each would need its own tables and relay, and the events of a tenant without them would never be sent. Run 'outboxify migration outbox --manual', store the events by hand, and run a relay for each database.`;
 });
 
+/** True if a pool has a variable address and is made per key or request. `maker` creates it; `at` is its outermost factory's call. */
 function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
   return (
     ts.isCallOrNewExpression(maker) &&
@@ -41,6 +43,7 @@ function isMadeOnDemand(pool: ts.Node): boolean {
   return /\bREQUEST\b/.test(provider?.getText() ?? '') || findIn(fn.getSourceFile(), memoizes) !== undefined;
 }
 
+/** True if a pool's connection options use a parameter or local variable, other than in the `SAME_DATABASE` options. */
 function variesInAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
   const fn = enclosingFunction(maker);
   let varies = false;

@@ -14,7 +14,7 @@ const MAX_DEPTH = 6;
 
 const knownIn = oncePerPair((_project: Project, _file: string) => new Map<string, Declaration | null>());
 
-/** Returns the constant or enum that a name means at the top of a file, through imports and re-exports. */
+/** Resolves a top-level name to its variable or enum declaration, through imports and re-exports. `depth` counts the files followed. */
 export function topLevel(
   { project }: Pick<Code, 'project'>,
   file: string,
@@ -22,7 +22,7 @@ export function topLevel(
   depth = 0,
 ): Declaration | null {
   if (depth > MAX_DEPTH) return null;
-  // An index file leads to hundreds of others, for each name. Their misses are not kept.
+  // An index file re-exports hundreds of files. Skip those whose text lacks the name, without parsing them or caching the miss.
   if (depth > 1 && !mayHideNames(project, file) && project.text(file)?.includes(name) !== true) return null;
   return getOrMake(knownIn(project, file), `${depth} ${name}`, () => search(project, file, name, depth));
 }
@@ -30,6 +30,7 @@ export function topLevel(
 function search(project: Project, file: string, name: string, depth: number): Declaration | null {
   const source = project.source(file);
   for (const binding of source === null ? [] : bindingsOf(source)) {
+    // `export *` provides names to importers only, not to the file itself (depth 0).
     if (binding.name === null ? depth === 0 : binding.name !== name) continue;
     if ('declaration' in binding) return binding.declaration;
     const target = project.resolve(binding.module, file);
@@ -39,7 +40,7 @@ function search(project: Project, file: string, name: string, depth: number): De
   return null;
 }
 
-/** Whether a file may bind a name that its text lacks, by `export *` or an escape. Any other need not be parsed. */
+/** True if a file may export a name that its text lacks, through `export *` or a Unicode escape. Other files need no parsing. */
 const mayHideNames = oncePerPair((project: Project, file: string) =>
   /export\s*(?:type\s*)?[*/]|\\u/.test(project.text(file) ?? ''),
 );

@@ -1,3 +1,4 @@
+/** A trace lists the steps (queries, publishes, external calls) of a span, the statements that the rewrite wraps in a transaction. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -19,7 +20,7 @@ export interface Frame {
   isRecursive?: boolean;
   /** For the root: the statements of the span. */
   readonly statements?: readonly ts.Node[];
-  /** For the root: the start of a chain of promises, which the work returns. */
+  /** For the root: the start of a promise chain, such as `save().then(publish)`, which the transaction's callback returns. */
   readonly chain?: ts.Node;
   /** For the root: the span lies inside a transaction of the handler's own. */
   readonly isInTransaction?: boolean;
@@ -37,13 +38,14 @@ export type FrameKind =
   | 'catch'
   | 'retry'
   | 'transaction'
-  /** The work of an inner `withOutbox`. */
+  /** The callback of a nested `withOutbox`. */
   | 'scope'
   /** A listener of an in-process event. */
   | 'listener'
   /** A listener that its emitter awaits. Nest logs its error and continues. */
   | 'awaited-listener';
 
+/** A syntax node in one call frame. The same node is a different level for each call path that reaches it. */
 export interface Level {
   readonly frame: Frame;
   readonly node: ts.Node;
@@ -54,11 +56,16 @@ export interface QueryStep extends Level {
   /** The whole call chain, without `then` or `catch`. */
   readonly node: ts.Expression;
   readonly orm: OrmRewriter;
+  /** `transaction` begins one. `session` takes a dedicated connection or session, as `pool.connect()` does. */
   readonly action: 'read' | 'write' | 'transaction' | 'session' | 'commit' | 'rollback';
   /** The expression that the chain starts from. */
   readonly root: ts.Expression;
-  /** `needed`: the root has to be wrapped in `enlist`. `handle`: it belongs to a transaction of the span. `pool`: it has no root, and takes part only through a joined pool. */
+  /**
+   * How the query enters the transaction. `needed`: `root` must be wrapped in `enlist`; `present`: it already is. `handle`: it uses a
+   * transaction of the span. `session`: it uses a dedicated connection. `pool`: it has no root, and takes part only through `joinPool`.
+   */
   readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
+  /** True for a query builder that runs only when it is awaited. */
   readonly isLazy: boolean;
   /** True if it was recognised as a query only by its method name. */
   readonly isInferred?: boolean;
@@ -68,14 +75,14 @@ export interface QueryStep extends Level {
 
 export interface PublishStep extends Level {
   readonly kind: 'publish';
-  /** The client's call, or the `captureCall` around it. */
+  /** The broker client's `call`, or the `captureCall` wrapper that an earlier rewrite put around it (`isCaptured`). */
   readonly node: ts.CallExpression;
   readonly call: ts.CallExpression;
   readonly client: ts.Expression;
   readonly method: string;
   readonly bus: BusRewriter;
   readonly isCaptured: boolean;
-  /** What is known of a call that the relay repeats. Missing for a package that no adapter knows. */
+  /** How the relay can replay this call from the outbox. Missing for a package that no adapter knows. */
   readonly repeated?: Repeated;
 }
 
@@ -92,6 +99,7 @@ export interface ExternalStep extends Level {
   readonly parts?: readonly ts.Expression[];
 }
 
+/** A `throw` or an `await`, recorded for its position among the other steps. */
 export interface MarkStep extends Level {
   readonly kind: 'throw' | 'await';
 }
