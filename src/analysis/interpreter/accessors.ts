@@ -1,3 +1,4 @@
+// Runs the getters and setters of the project's classes and object literals.
 import { setterKey, type Range } from '../../ir/facts.js';
 import type { FunctionValue, Value } from '../domain/values.js';
 import { classKey, spanOf } from '../symbols/keys.js';
@@ -8,7 +9,7 @@ import { pushCall } from './push-calls.js';
 import { functionRef, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Runs a getter or setter and returns its value. If the access site `at` is known, records its effects as a call there. */
+/** Runs a getter or setter and returns its value. If the access site `at` is known, records the effects as an awaited call there. */
 export function runAccessor(
   state: InterpreterState,
   frame: Frame,
@@ -67,6 +68,7 @@ export function runSetter(
   return setter !== null;
 }
 
+/** Returns the setter of a property, or null. An object literal keeps its setters among its fields, under `setterKey(name)`. */
 function setterOf(state: InterpreterState, object: Value, name: string): FunctionValue | null {
   if (object.kind === 'object') {
     const setter = object.fields.get(setterKey(name));
@@ -77,6 +79,7 @@ function setterOf(state: InterpreterState, object: Value, name: string): Functio
   return found === null ? null : { kind: 'function', ...found, self: object, scope: null };
 }
 
+/** Returns the nearest setter of this name in a class or its bases, or null. Memoized. */
 function findSetter(
   state: InterpreterState,
   ref: ClassRef,

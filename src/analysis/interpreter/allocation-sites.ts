@@ -22,7 +22,7 @@ interface Site {
   /** The enclosing function; null at the top level of a module. */
   readonly home: FunctionFact | null;
   readonly args: readonly Expression[];
-  /** The `madeAt` of objects allocated at this site. */
+  /** `file:offset`. A class reference has the same string as its `madeAt` if the instance was allocated here. */
   readonly key: string;
 }
 
@@ -36,20 +36,21 @@ const MOST_SITES = 12;
 /** How many levels of callers an argument is traced through. */
 const DEEPEST = 4;
 
-/** The context in which an argument is evaluated. */
+/** How far the tracing of an argument has got. `depth` counts the levels of callers followed so far. */
 interface Asked {
   readonly depth: number;
   /** The subclass being resolved, if the expression is in one of its base classes. */
   readonly heir: ClassRef | null;
 }
 
-/** Returns the union of the arguments for a constructor parameter, for instances of `heir`. This supplies undeclared types. */
+/** Returns the union of the arguments for parameter `index` of the constructor of `ref`, for instances of `heir` (`ref` or a subclass). */
 export function inferConstructorArgument(
   state: InterpreterState,
   ref: ClassRef,
   index: number,
   heir: ClassRef = ref,
 ): Value {
+  // Most precise first: the instance's own `new`, then the subclass's sites, then all sites of the class.
   const there =
     heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
   if (there.length > 0) return givenTo(state, there, index, { depth: 0, heir: null });
@@ -119,6 +120,7 @@ function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
   return found;
 }
 
+/** Returns the union of the arguments at position `index` of these sites; unknown if all are unknown or `undefined`. */
 function givenTo(state: InterpreterState, sites: readonly Site[], index: number, asked: Asked): Value {
   const given = union(...sites.map((site) => plain(argumentAt(state, site, index, asked))));
   return alternatives(given).every(({ kind }) => kind === 'unknown' || kind === 'undefined') ? UNKNOWN : given;
@@ -149,7 +151,7 @@ export function valueAt(
   return value.kind === 'undefined' ? UNKNOWN : value;
 }
 
-/** Builds a frame that binds only the variables on which `arg` depends. */
+/** Builds a frame for a function, with the scopes of its enclosing functions, that binds only the variables on which `arg` depends. */
 function frameAt(
   state: InterpreterState,
   file: string,
@@ -199,6 +201,7 @@ function bindNeededParameters(
   });
 }
 
+/** Returns a parameter's value: what a framework passes, else its declared type, else the arguments at the call sites. */
 function parameterOf(
   state: InterpreterState,
   file: string,
@@ -262,6 +265,7 @@ function namesUsedBy(state: InterpreterState, file: string, e: Expression): Set<
   return names;
 }
 
+/** Returns a visitor that adds every variable name to `names`, also from inside closures. */
 function namesInto(state: InterpreterState, file: string, names: Set<string>): (e: Expression) => void {
   const visit = (e: Expression): void => {
     if (e.kind === 'name') names.add(e.name);
@@ -272,6 +276,7 @@ function namesInto(state: InterpreterState, file: string, names: Set<string>): (
 
 const sitesIn = oncePerObject(indexOf);
 
+/** Indexes all calls and `new` expressions by callee. A `super(…)` call is listed under the base class and under `superOf` its own class. */
 function indexOf(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
   const note =
@@ -313,6 +318,7 @@ function calledBy(
     const base = home?.classId == null ? null : program.baseOf({ file, id: home.classId });
     return base?.kind === 'class' ? { key: symbolKey(base), args } : null;
   }
+  // `Base.call(this, db)`
   if (callee.kind === 'member' && callee.name === 'call' && args[0]?.kind === 'this')
     return named(program, file, callee.object, args.slice(1));
   return named(program, file, callee, args); // a function that makes objects may be called without `new`
@@ -329,7 +335,7 @@ function named(
   return symbol?.kind === 'function' ? { key: `function:${functionKey(symbol.file, symbol.id)}`, args } : null;
 }
 
-/** `Order`, `lib.Order`, `require('./order')`. */
+/** Resolves a callee such as `Order`, `lib.Order` or `require('./order')`; null for other expressions. */
 function symbolOf(program: Program, file: string, e: Expression): Symbol | null {
   const name = dotted(e);
   if (name !== null) return program.lookup(file, name);

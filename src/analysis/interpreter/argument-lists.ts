@@ -1,3 +1,4 @@
+// Tracks a trailing callback through argument lists (`args.pop()`, `fn(...args, done)`), and matches arguments to parameters.
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { UNDEFINED, alternatives, UNKNOWN, type Value } from '../domain/values.js';
 import { CALLBACK_PARAMETER } from '../heuristics/control-flow.js';
@@ -12,6 +13,7 @@ export function endsWithCallback(value: Value): value is List & { readonly items
   return value.kind === 'array' && last !== undefined && isCallback(last) && !value.items.every(isCallback);
 }
 
+/** True for a function, or for the `resolve` of a `new Promise`. */
 export function isCallback(value: Value): boolean {
   return alternatives(value).every(({ kind }) => kind === 'function' || kind === 'resolver');
 }
@@ -22,7 +24,7 @@ export function isLastIndex(e: Expression | undefined): boolean {
   return operand?.kind === 'number' && operand.value === 1;
 }
 
-/** Evaluates a call that separates the callback from the other arguments: `args.pop()`, `args.slice(0, -1)`. */
+/** Evaluates a call that separates the callback from the other arguments: `args.pop()`, `args.slice(0, -1)`. Null for other calls. */
 export function splitCallback(frame: Frame, list: Value, { method, fact, receiver }: Call): Value | null {
   if (!endsWithCallback(list)) return null;
   const [first, second] = fact.args;
@@ -62,7 +64,7 @@ export function callsBack({ isAsync, parameters }: FunctionFact, args: readonly 
   );
 }
 
-/** Returns named arguments in the order of the parameters. Null if the call has none. */
+/** Returns named arguments, PHP's `save(flush: true)`, in the order of the parameters. Null if the call has none. */
 export function alignNames(
   { args, fact: { argumentNames } }: Call,
   { parameters }: FunctionFact,

@@ -1,4 +1,5 @@
 // Reads the argument that an adapter points to with an `ArgumentPath`: a position, or a property of an options object.
+// `{ argument: 0, property: 'topic' }` is the topic of `send({ topic })`. A library object keeps its constructor's options in `extra`.
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Expression } from '../../ir/facts.js';
 import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
@@ -42,7 +43,7 @@ export function expressionAt({ fact }: Call, path: ArgumentPath): Expression | n
   return writtenAt(fact.args, path);
 }
 
-/** The expression at a path of these arguments. */
+/** Returns the expression at a path of these arguments, or null. */
 export function writtenAt(args: readonly Expression[], path: ArgumentPath): Expression | null {
   if (typeof path === 'number') return args[path] ?? null;
   const object = args[path.argument];
@@ -77,6 +78,7 @@ function statementsIn(given: Value): readonly string[] {
   });
 }
 
+/** Returns the possible strings in a field of an object, with `${}` for an unknown one. Empty if none is known. */
 function textsOfFields(given: Value, name: string): readonly string[] {
   const texts = alternatives(given).flatMap((object) => {
     const field =
@@ -90,6 +92,7 @@ function textsOfFields(given: Value, name: string): readonly string[] {
   return texts.some((text) => text !== null) ? texts.map((text) => text ?? '${}') : [];
 }
 
+/** Returns the text of a string or template; null if it is empty or another kind of value. */
 function wholeText(value: Value): string | null {
   const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : '';
   return text === '' ? null : text;

@@ -1,4 +1,5 @@
-// Runs a method through the project's own decorators and interceptors.
+// Runs a method through the project's own decorators and interceptors, such as Nest's `intercept(context, next) { return next.handle(); }`.
+// A `KeptList` is an array that outlives a call, such as `this.events`: a handler may fill it, and an interceptor publish the items.
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import { hasKind, kindsIn, type Node } from '../domain/effects.js';
 import { valueKey } from '../domain/keys.js';
@@ -33,7 +34,9 @@ interface Around {
 
 interface Interceptor {
   readonly value: FunctionValue;
+  /** The interceptor's first argument: the framework's execution context. */
   readonly gives: Value;
+  /** The method of its second argument that calls the handler: `handle`. */
   readonly next: string;
   /** True if it ignores the handler's result. */
   readonly isUnseen: boolean;
@@ -80,6 +83,7 @@ function runIntercepted(
   { decorated, interceptors }: Around,
 ): Summary {
   const given = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
+  // Nests the calls from the handler outwards. `isBare` keeps a method from being wrapped again; `preset` binds its arguments.
   let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: given };
   let args: readonly Value[] = given;
   const noted = listsFilledBy(
@@ -111,10 +115,12 @@ function listsFilledBy(
   return noted;
 }
 
+/** Builds an interceptor's `next` argument: `{ handle: value }`. */
 function nextOf(value: Value, method: string): Value {
   return { kind: 'object', fields: new Map([[method, value]]), id: `next:${valueKey(value)}` };
 }
 
+/** Returns the decorators and interceptors of a method that may have relevant effects, or null if there are none. */
 function findAround(state: InterpreterState, method: Method): Around | null {
   const { value, fact } = method;
   const bare: FunctionValue = { ...value, isBare: true };
@@ -127,6 +133,7 @@ function findAround(state: InterpreterState, method: Method): Around | null {
   const interceptors = interceptorsOf(state, value.file, fact).flatMap(
     ({ value: interceptor, matcher }): Interceptor[] => {
       const home = homeOf(state, interceptor.file, state.program.functionFact(interceptor.file, interceptor.id));
+      // Runs the interceptor around a handler that does nothing: `OF_THE_LANGUAGE` stands for a built-in without effects.
       const runEmpty = (gives: Value): Summary =>
         summarizeFunction(state, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
       if (isEmptySummary(runEmpty(externalOf(matcher.gives)))) return []; // no effects, whatever the handler
@@ -175,7 +182,7 @@ function hasRelevantEffects(nodes: readonly Node[]): boolean {
   return (['write', 'publish', 'store', 'transaction', 'undo'] as const).some((kind) => hasKind(kinds, kind));
 }
 
-/** Applies a decorator and returns the replacement method, which it returns or stores in the descriptor. Null if there is none. */
+/** Applies a decorator to `current`. Returns the replacement method, from the decorator's result or from `descriptor.value`; null if none. */
 function decorated(
   state: InterpreterState,
   { value, fact }: Method,

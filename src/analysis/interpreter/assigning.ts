@@ -1,3 +1,4 @@
+// Interprets assignments. Locals live in the frame's scope; module variables and class fields accumulate their values in `state.assigned`.
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import { apart, putInto, replaceList } from '../domain/lists.js';
@@ -31,7 +32,7 @@ import { asObject } from './whole-modules.js';
 /** Evaluates an assignment: stores the value in the target and returns it. */
 export function assign(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
   const work = (): Value => evaluate(state, frame, e.value);
-  // An object stored in a field or module variable is shared by all entries: `this.instance ??= new Hub()`.
+  // An object in a field or module variable is shared by all entries, so it is evaluated `apart` from this one: `this.hub ??= new Hub()`.
   const given = mayAllocate(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
   const value = plain(
     e.target.kind === 'index' && given.kind === 'unknown'
@@ -102,6 +103,7 @@ function isLocal({ scope }: Frame, target: Expression): boolean {
   return false;
 }
 
+/** Stores an evaluated value in a variable, member, index or pattern. Returns the value of the assignment expression. */
 function assignTo(
   state: InterpreterState,
   frame: Frame,
@@ -118,6 +120,7 @@ function assignTo(
     const object = evaluate(state, frame, e.target.object);
     if (alternatives(object).filter((each) => runSetter(state, frame, each, { name, value, at: e })).length > 0)
       return value;
+    // `ctx.bus = bus`: record the property by name alone, for later reads on receivers of unknown type.
     if (object.kind === 'unknown' || object.kind === 'object')
       noteExtension(state, { file: frame.file, type: ANYTHING, name }, value);
     if (
@@ -126,6 +129,7 @@ function assignTo(
       (object.kind === 'instance' && value.kind === 'function')
     )
       handOver(state, [value]);
+    // `isFallback` marks `this.events ??= []`, which keeps an existing list or client.
     const before =
       e.isFallback === true && (object.kind === 'instance' || object.kind === 'object')
         ? memberValue(state, frame, object, name)
@@ -157,6 +161,7 @@ function assignTo(
     else if (object.kind === 'instance') noteAssigned(state, `${classKey(object.ref)}.${e.target.name}`, value);
   } else if (e.target.kind === 'index') {
     const object = evaluate(state, frame, e.target.object);
+    // `args[args.length - 1] = wrappedCallback`
     if (endsWithCallback(object) && isLastIndex(e.target.index) && isCallback(value)) {
       replaceArguments(frame, e.target.object, [...object.items.slice(0, -1), value]);
       return value;
@@ -173,9 +178,10 @@ function assignTo(
       noteExtension(state, { file: frame.file, type: `${object.module}:${object.type}`, name: index.value }, value);
     if (object.kind === 'namespace')
       noteAssigned(state, exportKey(object.file, index.kind === 'string' ? index.value : ANY_FIELD), value);
-    if (index.kind !== 'string') handOver(state, [value]);
+    if (index.kind !== 'string') handOver(state, [value]); // a closure under an unknown key escapes
     const before = object.kind === 'object' && index.kind === 'string' ? object.fields.get(index.value) : undefined;
     if (before !== undefined && resetsListeners(before, value)) return before;
+    // `for (const name in methods) methods[name] = traced(methods[name])`
     if (mayVary(index) && e.value.kind !== 'index' && e.value.kind !== 'name') markMethodWrapper(value);
     assignIndex(state, object, index, value);
   } else if (e.target.kind === 'object' || e.target.kind === 'array') assignPattern(state, frame, e.target, value);
@@ -186,14 +192,14 @@ function assignTo(
 /** Sets a field. An unknown value never replaces a client or instance, since the assigning callback may be rerun without its arguments. */
 function setField({ fields }: Extract<Value, { kind: 'object' }>, name: string, value: Value): void {
   const known = fields.get(name);
-  // It may be assigned on some paths only.
+  // A tag such as `event.type` may be reassigned on some paths only, so it is then no longer constant.
   if (value.kind === 'string' && EVENT_TYPE_FIELD.test(name))
     fields.set(name, known === undefined ? value : varying(value));
   else if (value.kind !== 'unknown' || (known?.kind !== 'external' && known?.kind !== 'instance'))
     fields.set(name, besides(known, value));
 }
 
-/** `({ id, ...rest } = order)`, `[first = 1] = items`. */
+/** Assigns to each target of a destructuring pattern: `({ id, ...rest } = order)`, `[first = 1] = items`. */
 function assignPattern(
   state: InterpreterState,
   frame: Frame,
@@ -247,6 +253,7 @@ function isAppended(name: string, value: Expression): boolean {
   return first?.kind === 'name' && first.name === name;
 }
 
+/** Assigns to a variable. A local keeps its old value as an alternative, unless `isWhole`: the new value contains it, as after `sql += …`. */
 function assignName(state: InterpreterState, frame: Frame, name: string, value: Value, isWhole: boolean): void {
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const known = scope.names.get(name);
@@ -257,7 +264,7 @@ function assignName(state: InterpreterState, frame: Frame, name: string, value: 
   noteAssigned(state, `${frame.file}#${name}`, value);
 }
 
-/** Merges an assigned value into those known for a module variable or field. */
+/** Merges a value into those known for a module variable or field. `key?` marks an earlier unknown value, so later ones are not constant. */
 function noteAssigned(state: InterpreterState, key: string, value: Value): void {
   const known = state.assigned.get(key);
   const isTelling =

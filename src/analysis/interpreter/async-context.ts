@@ -1,3 +1,4 @@
+// Models AsyncLocalStorage and CLS. A slot is one stored value, named by its storage and key. `state.kept` is the current context.
 import type { Catalog } from '../../adapters/catalog.js';
 import type { FileFacts, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -14,8 +15,9 @@ import { summarizeFunction } from './summaries.js';
 
 /** Values in AsyncLocalStorage, such as the current transaction, and the lists and maps that may hold them. */
 export interface AsyncContextState {
+  /** The slots that are set at this point of the run. */
   values: ReadonlyMap<string, Value>;
-  /** Counts the stores that outlive the function that made them. */
+  /** Counts the stores that outlive the function that made them. A run that changes the count is not memoized. */
   changes: number;
   /** Every transaction handle stored so far, by slot. */
   readonly known: Map<string, Value>;
@@ -44,6 +46,7 @@ export function callAsyncStorage(
   call: Call,
 ): Value | null {
   const type = `${receiver.module}:${receiver.type}`;
+  // The adapter's method names, by role. `begin` opens a nested context without a value: `namespace.run(work)`.
   const keeps = state.catalog.type(type)?.keeps;
   if (keeps === undefined) return null;
   const method = call.method as string;
@@ -92,6 +95,7 @@ function nameOf(place: string, name: Value | undefined): string {
   return name === undefined ? place : `${place}.${name.kind === 'string' ? name.value : ''}`;
 }
 
+/** Sets a slot if the value may hold a transaction handle, and otherwise clears it. */
 function keep({ kept, catalog }: InterpreterState, name: string, value: Value): void {
   const values = new Map(kept.values);
   if (mayHoldHandle(catalog, value)) {
@@ -101,7 +105,7 @@ function keep({ kept, catalog }: InterpreterState, name: string, value: Value): 
   kept.values = values;
 }
 
-/** Returns the value in a slot. A slot that holds a handle only in other contexts is `undefined` here. */
+/** Returns the value in a slot. A slot that holds a handle only in other contexts is `undefined` here, with that handle as `otherwise`. */
 function readSlot(state: InterpreterState, receiver: ExternalValue, name: string): Value {
   const { kept } = state;
   const held = kept.values.get(name);
@@ -143,7 +147,7 @@ function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
 function runStorageSetters(state: InterpreterState, { module, type, target }: ExternalValue): void {
   const keeps = state.catalog.type(`${module}:${type}`)?.keeps;
   const names = new Set([...(keeps?.run ?? []), ...(keeps?.set ?? [])]);
-  const maker = target?.slice(0, target.lastIndexOf(':')) ?? '';
+  const maker = target?.slice(0, target.lastIndexOf(':')) ?? ''; // `target` starts with the creating file
   for (const facts of state.program.files.values()) {
     if (facts.file === maker || facts.imports.some(({ local }) => isFrom(state, facts, local, module, maker)))
       runCallers(state, facts, names);
@@ -161,6 +165,7 @@ function isFrom(
   return symbol?.kind === 'external' ? symbol.module === module : symbol !== null && symbol.file === maker;
 }
 
+/** Runs, as entries, the top-level functions and methods of a file that call a method with one of these names. */
 function runCallers(state: InterpreterState, facts: FileFacts, names: ReadonlySet<string>): void {
   const homes = new Set<FunctionFact>();
   for (const fact of facts.functions) {

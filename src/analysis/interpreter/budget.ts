@@ -1,3 +1,4 @@
+// Limits the interpreter's steps for each entry (a function run with no caller). The limit shrinks as a service uses up steps.
 import type { FunctionRef } from '../../core/finding.js';
 import { getOrMake } from '../../core/memo.js';
 import { nextEntry } from '../domain/lists.js';
@@ -6,19 +7,19 @@ import type { AsyncContextState } from './async-context.js';
 import { recordFailure } from './internal-errors.js';
 import type { InterpreterState, Summary } from './state.js';
 
-/** Steps that one entry may take, until its service has spent a lot. */
+/** Steps that one entry may take at first. `budgetOf` lowers this for later entries of the service. */
 export const BUDGET = 40_000;
 const LEAST_BUDGET = 250;
 /** The size of a service alone never takes the budget below this. */
 const FAIR_BUDGET = 2_000;
 /** The budget halves each time this many entries of a service exhaust it without reaching a publish. */
 const PATIENCE = 2;
-/** It also halves over each this many steps of a service, so that the largest take minutes, not hours. */
+/** The budget also halves each time a service has spent this many steps, so that the largest services take minutes, not hours. */
 const SHARE = 200_000;
 
 const NOTHING_KEPT: AsyncContextState['values'] = new Map();
 
-/** The steps that the entries of one service have used. It limits only later entries of that service. */
+/** The steps that the entries of one service have used. An account limits only later entries of the same service. */
 export interface Account {
   spent: number;
   /** Entries that exhausted their budget without reaching a publish. */
@@ -55,7 +56,7 @@ export function withOwnBudget<T>(state: InterpreterState, steps: number, work: (
 /** Runs `work` as a new entry with a fresh budget. On a stack overflow or internal error, records it and returns `fallback`. */
 export function guarded<T>(state: InterpreterState, subject: string | FunctionRef, work: () => T, fallback: T): T {
   const file = typeof subject === 'string' ? subject : subject.file;
-  state.account.spent += state.given - state.budget;
+  state.account.spent += state.given - state.budget; // the previous entry's initial budget, less its remainder
   state.account = getOrMake(state.accounts, state.serviceOf(file), emptyAccount);
   state.budget = state.given = budgetOf(state.account);
   state.ofClosures.clear();

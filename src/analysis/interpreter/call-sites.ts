@@ -1,3 +1,4 @@
+// A syntactic index of the project's method calls, to ask whether a call occurs anywhere.
 import { getOrMake } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
 import { dotted, visitFile } from '../../ir/visit.js';
@@ -17,8 +18,8 @@ export function callWithOne(file: string, name: string): string {
 const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>>();
 
 /**
- * Whether some file calls a static method of a type of a package, optionally with a given string: `sequelize:Sequelize.useCLS`, `mongoose:default.set('debug')`;
- * or a method of this name on any receiver: `.mergeObjectContext`.
+ * True if some file has this call. `name` is a package's static method, optionally with its first argument (`sequelize:Sequelize.useCLS`,
+ * `mongoose:default.set('debug')`), a method on any receiver (`.mergeObjectContext`), or a key from `ownCall` or `callWithOne`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
   return getOrMake(staticCalls, state.program, () => staticCallsOf(state)).has(name);

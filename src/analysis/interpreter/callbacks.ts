@@ -1,3 +1,4 @@
+// Runs callbacks passed to library or unknown code. One that is not run here escapes (`handOver`), and is later analysed as an entry.
 import type { FunctionFact } from '../../ir/facts.js';
 import { expressionsBelow } from '../../ir/visit.js';
 import {
@@ -19,7 +20,7 @@ import { homeOf, type Frame, type InterpreterState } from './state.js';
 import { collect } from './steps.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Runs every function among the arguments in place, with these values as its first parameters. */
+/** Runs every function among the arguments in place, with `values` as its first arguments. Returns the union of their results. */
 export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, values: readonly Value[]): Value {
   const method = call.method ?? '';
   if (UNSUBSCRIBE_METHOD.test(method)) return UNKNOWN;
@@ -42,7 +43,7 @@ export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, 
 export function runAtEnd(state: InterpreterState, frame: Frame, call: Call): void {
   const listening = state.program.functionAt(frame.home.span);
   if (listening !== undefined) state.runAtEnd.add(functionKey(frame.home.file, listening.id));
-  // The response finishes after the later handlers do: `response.on('finish', tell); next();`.
+  // This node waits for all pending work, since the response finishes after the later handlers: `response.on('finish', tell); next();`.
   frame.atEnd.push({ kind: 'settled', until: null }, ...collect(frame, () => runCallbacks(state, frame, call, [])));
 }
 
@@ -63,8 +64,8 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
 }
 
 /**
- * Returns the result of an unknown top-level call that wraps functions: `router({ create: procedure.mutation(…), close: procedure.mutation(…) })`. Each is an entry of its own; no path leads from one to the next.
- * `made` is the fallback result.
+ * Returns the result of an unknown top-level call that wraps functions: `router({ create: procedure.mutation(…), close: … })`.
+ * Each function is an entry of its own; no path leads from one to the next. `made` is the fallback result.
  */
 export function wrapAtTopLevel(state: InterpreterState, call: Call, made: Value): Value {
   handOver(state, call.args);
@@ -80,13 +81,14 @@ export function wrapAtTopLevel(state: InterpreterState, call: Call, made: Value)
     }),
   );
   if (made.kind !== 'unknown' || runs.length === 0) return orElse(given, made);
+  // Unless the functions return something callable, a call of the result is taken to run them (`runs`).
   return alternatives(given).some(({ kind }) => HOLDS_CODE.has(kind)) ? given : { ...made, runs };
 }
 
 /** Kinds of value that may contain something callable. */
 const HOLDS_CODE: ReadonlySet<Value['kind']> = new Set(['function', 'object', 'instance', 'class']);
 
-/** Runs a callback passed to a library. A closure is inlined into its enclosing function. */
+/** Runs a callback passed to a library and returns its result. A closure of the current function is inlined, with no call node. */
 export function runInPlace(
   state: InterpreterState,
   frame: Frame,
@@ -160,5 +162,6 @@ export function isLoop(method: string): boolean {
   return LOOPS.has(method);
 }
 
+/** Methods that add or remove an event listener, and so do not run it in place: `on`, `once`, `addListener`. */
 export const HANDLERS_FOR_LATER =
   /^(?:on|off|once|many)(?:Any)?$|^(?:add|prepend|prependOnce|remove)(?:Listener|EventListener|Any|Many)$/;

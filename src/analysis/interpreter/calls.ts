@@ -1,3 +1,4 @@
+// Resolves the callees of a call. Project functions go to `invoke`; library (`external`, `symbol`) and unknown ones go to `callModel`.
 import type { Span } from '../../core/place.js';
 import type { CallFact, Expression } from '../../ir/facts.js';
 import { kindsIn, type CallNode, type Node } from '../domain/effects.js';
@@ -52,12 +53,13 @@ export interface Call {
   readonly batch?: readonly Node[];
   /** The field that holds the receiver, and the receiver's possible classes. */
   readonly among?: Omit<NonNullable<CallNode['among']>, 'chosen'> | undefined;
-  /** True if the caller has already read or staged something. */
+  /** True if the caller has already read from the database or staged a change, so that an ORM's flush may write. */
   readonly isTouched?: boolean;
 }
 
 /** Evaluates a call: the receiver, the arguments, then each possible callee. */
 export function evaluateCall(state: InterpreterState, frame: Frame, written: CallFact): Value {
+  // `orders[isNew ? 'add' : 'save'](order)` expands to one call per name.
   const named = byItsName(state, frame, written);
   if (named.length > 1) return evaluateEither(state, frame, named);
   const fact = named[0] as CallFact;
@@ -80,6 +82,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
       : collect(frame, () => {
           object = evaluate(state, frame, receiver);
         });
+  // `save().then(…)` or `query.exec(callback)`: `runChain` adds the receiver's effects, and then the callbacks'.
   const isChain =
     state.isJavaScript &&
     (isLink(method, object) ||
@@ -99,6 +102,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const batch = collect(frame, () => {
     args = fact.args.map((arg) => asWritten(state, frame, arg, evaluate(state, frame, arg)));
   });
+  // `prisma.$transaction([create(a), create(b)])`: the model adds the arguments' effects, inside the transaction.
   const isBatch = method !== null && alternatives(object).some((each) => takesBatch(state, each, method));
   const start = frame.nodes.length;
   if (!isBatch) frame.nodes.push(...batch);
@@ -107,6 +111,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const before = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
+  // The possible receivers or callees. An `undefined` receiver stands for its value at other times (`otherwise`).
   const candidates =
     receiver !== null && !isSuper
       ? allAlternatives(
@@ -224,6 +229,7 @@ function sameNodes(a: readonly Node[], b: readonly Node[]): boolean {
 /** Calls a method on one alternative of the receiver. */
 export function callMember(state: InterpreterState, frame: Frame, object: Value, call: Call): Outcome {
   const method = call.method as string;
+  // A `written` value wraps the result of a write (`of`).
   if (object.kind === 'written' && !isWrittenQuery(state, object) && object.of.kind !== 'unknown')
     return callMember(state, frame, object.of, call);
   if (
@@ -321,7 +327,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
   }
   const gathered =
     state.isJavaScript && (object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined))
-      ? callInGroup(state, frame, { groups: groupsOf(state), call })
+      ? callInGroup(state, frame, { groups: groupsOf(state), call }) // a function that a plug-in contributes
       : null;
   const value = gathered ?? callModel(state, frame, { kind: 'unknown', object }, call);
   const isOfLanguage =
@@ -329,7 +335,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
   return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
 }
 
-/** Finds the client in a receiver such as `this.prisma.order`. A delegate that is kept in a field has none. */
+/** Returns the span of the client in a receiver: `this.prisma` in `this.prisma.order`. Empty for a delegate that is kept in a field. */
 function ownerOf(
   state: InterpreterState,
   frame: Frame,
@@ -374,17 +380,17 @@ function calleeOf({ module, type }: ExternalValue, member: string): Outcome['cal
   return { kind: 'external', module, type, member };
 }
 
-/** Whether an instance of a package can be called: `knex('orders')`. */
+/** True for a library value that can be called: `knex('orders')`. Adapters list such a call as the member `()` or the method `''`. */
 function isCallable(state: InterpreterState, value: Value): value is ExternalValue {
   if (value.kind !== 'external') return false;
   const type = `${value.module}:${value.type}`;
   return state.catalog.type(type)?.members['()'] !== undefined || state.catalog.effect(type, '') !== undefined;
 }
 
-/** Methods that call a transaction-wrapped function: `insertAll.immediate(rows)`. */
+/** Methods that call a function that a library has wrapped in a transaction (`fn.within`): `insertAll.immediate(rows)`. */
 const WITHIN = new Set(['default', 'deferred', 'immediate', 'exclusive']);
 
-/** `fn.call(this, a)`, `fn.apply(this, [a])`; `fn.bind(this)` is the function itself. */
+/** Calls a method of a function: `fn.call(this, a)`, `fn.apply(this, [a])`. `fn.bind(this, a)` returns the function with `a` bound. */
 export function callThrough(
   state: InterpreterState,
   frame: Frame,
@@ -445,6 +451,7 @@ function callMethod(
   return callModel(state, frame, { kind: 'method', receiver: object }, { ...given, receiver: null, method: name });
 }
 
+/** Returns an instance's library base class, in the instance's transaction; null if it has none. */
 function baseWithTransaction(
   state: InterpreterState,
   object: Extract<Value, { kind: 'instance' }>,
@@ -453,6 +460,7 @@ function baseWithTransaction(
   return base === null ? null : { ...base, transaction: object.transaction };
 }
 
+/** Calls one alternative of a callee that has no receiver: `save(order)`. */
 function callValue(state: InterpreterState, frame: Frame, target: Value, call: Call): Outcome {
   if (target.kind === 'function') {
     const { value, ref } = invoke(state, frame, target, call, false);

@@ -19,6 +19,7 @@ const FAILURE_LINKS = new Set(['catch', 'mapErr', 'orElse']);
 /** Bluebird's additional links. ORMs and drivers long returned its promises. */
 const BLUEBIRD_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
 
+/** True if the method continues a promise. Bluebird's names do not count on an import (`symbol`), as in `_.tap(…)`. */
 export function isLink(method: string | null, object: Value): boolean {
   return (
     method !== null &&
@@ -44,7 +45,7 @@ function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
   return method !== null && FAILURE_LINKS.has(method) ? [undefined, first] : args;
 }
 
-/** Returns the arguments for a link's success callback. */
+/** Returns the arguments for a link's success callback, given the resolved value. `asCallback` and `nodeify` pass `(error, value)`. */
 function callbackArguments(method: string | null, done: Value): readonly Value[] {
   if (method === 'spread') return done.kind === 'array' ? done.items : [];
   if (method === 'then' || method === 'tap' || method === 'subscribe') return [done];
@@ -96,6 +97,7 @@ export function pushSettled(frame: Frame, e: Expression): void {
   frame.nodes.push(...settledBy(frame, e));
 }
 
+/** Returns a `settled` node for each promise variable in `e`. `until` identifies it by its initializer (`kept`): `const saving = save()`. */
 function settledBy(frame: Frame, e: Expression | null): Node[] {
   if (e === null) return [];
   if (e.kind === 'array') return e.items.flatMap((item) => settledBy(frame, item));

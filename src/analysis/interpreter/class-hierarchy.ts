@@ -1,3 +1,4 @@
+// Resolves base classes: the chain of project classes, and the library type at its top. `heir` always names the subclass.
 import { oncePerObject } from '../../core/memo.js';
 import type { ClassFact, Expression } from '../../ir/facts.js';
 import { alternatives, UNKNOWN, type ExternalValue, type Value } from '../domain/values.js';
@@ -9,11 +10,11 @@ import type { Frame, InterpreterState } from './state.js';
 import { externalType, withTypeArgs } from './typing.js';
 import { foreignBase } from './unknown-packages.js';
 
-/** The class and its bases in the project, nearest first. */
+/** Returns the class and its bases in the project, nearest first. */
 export function chainOf(state: InterpreterState, ref: ClassRef, depth = 0): readonly ClassRef[] {
   const { chain, made } = heritageOf(state, ref);
   if (made === null || depth === MOST_MADE) return chain;
-  // `extends mixin(Stored, [dated])` of a package
+  // A package's mixin may return a project class: `extends mixin(Stored, [dated])`.
   const above = alternatives(valueOfBase(state, made)).find((value) => value.kind === 'class');
   return above?.kind === 'class' ? [...chain, ...chainOf(state, above.ref, depth + 1)] : chain;
 }
@@ -23,6 +24,7 @@ const MOST_MADE = 5;
 
 interface Heritage {
   readonly chain: readonly ClassRef[];
+  /** What the last class of the chain extends, if that is no project class: an import or a variable. */
   readonly above: Symbol | null;
   /** The last class's base expression, if it must be evaluated: `extends mongoose.model('Order', schema)`, or `extends Sequelize.Model` on a parameter. */
   readonly made: { readonly heir: ClassRef; readonly base: Expression } | null;
@@ -40,7 +42,7 @@ function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
 
 const LONGEST_CHAIN = 20;
 
-/** A class, then the project's traits that it uses, and theirs. */
+/** Returns a class, then the PHP traits of the project that it uses, recursively. `outer` guards against cycles. */
 function withTraits(program: Program, ref: ClassRef, outer: readonly ClassFact[] = []): ClassRef[] {
   const fact = program.classFact(ref);
   const traits = outer.includes(fact) ? [] : (fact.traits ?? []).map((trait) => program.classBehind(ref.file, trait));
@@ -66,7 +68,7 @@ function findHeritage(program: Program, ref: ClassRef): Heritage {
   return { chain, above: null, made: null };
 }
 
-/** The type of a package that a class extends, at any depth. */
+/** Returns the library type that a class extends, at any depth: `class Orders extends Repository<Order>`. Null if there is none. */
 export function externalBase(state: InterpreterState, ref: ClassRef): ExternalValue | null {
   const { chain, above: base, made } = heritageOf(state, ref);
   if (made !== null) return madeBase(state, ref, valueOfBase(state, made));

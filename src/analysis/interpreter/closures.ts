@@ -1,10 +1,11 @@
+// Creates closures, and records those that have not run or have escaped, so that they can be analysed later as entries.
 import { getOrMake } from '../../core/memo.js';
 import { shortened } from '../domain/keys.js';
 import type { FunctionValue, Scope, Value } from '../domain/values.js';
 import { classKey, functionKey, MODULE } from '../symbols/keys.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** Returns the abstract value of a function expression, capturing the current scope. */
+/** Returns the abstract value of a function expression. It captures the current scope; at top level, only that of an enclosing loop. */
 export function makeFunction(state: InterpreterState, { file, self, ref, scope }: Frame, id: number): FunctionValue {
   const value: FunctionValue = {
     kind: 'function',
@@ -20,7 +21,7 @@ export function makeFunction(state: InterpreterState, { file, self, ref, scope }
 /** Records a closure that has not run yet, since it may be called later. Per function, keeps the one with the most known variables. */
 export function noteMade({ program, notRun }: InterpreterState, value: FunctionValue): void {
   const fact = program.functionFact(value.file, value.id);
-  const known = notRun.get(fact);
+  const known = notRun.get(fact); // null: it has already run
   if (known === undefined || (known !== null && (known.scope === value.scope || knownNames(known) < knownNames(value))))
     notRun.set(fact, value);
 }
@@ -58,7 +59,7 @@ export function closureOf({ handedOver }: InterpreterState, file: string, id: nu
   return undefined;
 }
 
-/** The parts of closure keys that come from scopes, at each level. They are valid only until code is interpreted again. */
+/** Caches of `scopeKey`, for a closure's own scope (`outer`) and for those of the functions in it (`inner`). Valid until code runs again. */
 interface ScopeKeys {
   readonly outer: Map<Scope, string>;
   readonly inner: Map<Scope, string>;
@@ -69,8 +70,8 @@ function noScopeKeys(): ScopeKeys {
 }
 
 /**
- * Closures of one function differ by the functions in their scope, `wrap(handler)`, `pipe([first, second])`, by the
- * functions in the scopes of those, and by the class whose `this` they use.
+ * Returns a key that tells closures of one function apart: by the functions in their scope (`wrap(handler)`, `pipe([first, second])`),
+ * by the functions in those functions' scopes, and by the class of their `this`.
  */
 export function closureKey(value: FunctionValue, known = noScopeKeys()): string {
   const innerKey = (inner: FunctionValue): string =>

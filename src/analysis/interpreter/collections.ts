@@ -1,3 +1,4 @@
+// Models arrays, maps and `Object.*`. The field `ANY_FIELD` of an object holds the values stored under unknown keys.
 import { ANY_FIELD } from '../../ir/facts.js';
 import { valueKey } from '../domain/keys.js';
 import {
@@ -17,7 +18,7 @@ import { overwrite } from './method-wrappers.js';
 import type { InterpreterState } from './state.js';
 import { asObject } from './whole-modules.js';
 
-/** Whether a list is known to have nothing in it. */
+/** True for a value that is certainly absent (`NOTHING`), or an empty array whose items are all known (`isWhole`). */
 export function isEmptyList(value: Value): boolean {
   return value === NOTHING || (value.kind === 'array' && value.isWhole === true && value.items.length === 0);
 }
@@ -83,7 +84,7 @@ export function methodNames({ fields }: Extract<Value, { kind: 'object' }>): Val
   return !fields.has(ANY_FIELD) && 2 * functions.length > fields.size ? namesAmongOthers([...fields.keys()]) : null;
 }
 
-/** Returns an array of these strings, marked as possibly incomplete. Null if there are none or too many. */
+/** Returns an array of these strings, each marked `varies` since the list may be incomplete. Null if there are none or too many. */
 function namesAmongOthers(names: readonly string[]): Value | null {
   return names.length === 0 || names.length > MOST_ITEMS
     ? null
@@ -178,7 +179,7 @@ export function picked([of, ...names]: readonly Value[]): Value {
   };
 }
 
-/** Returns the members that spreading a value adds. A library object may have members of any name: `{ ...sequelize.models }`. */
+/** Returns the members that spreading a value adds. A library object may have members of any name (`anyMember`): `{ ...sequelize.models }`. */
 export function spreadable(state: InterpreterState, value: Value): Value {
   if (value.kind === 'union') return union(...value.of.map((each) => spreadable(state, each)));
   const any = value.kind === 'external' ? state.catalog.type(`${value.module}:${value.type}`)?.anyMember : undefined;

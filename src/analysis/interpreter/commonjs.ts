@@ -1,3 +1,4 @@
+// Resolves CommonJS exports. `EXPORTED` is the local name `exports`; the export `*default` is the value of `module.exports = …`.
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type FileFacts, type Step } from '../../ir/facts.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -10,6 +11,7 @@ import { runSteps } from './steps.js';
 
 /** Resolves an export with a computed name: `names.forEach((name) => { exports[name] = require(`./${name}`); })`. */
 export function exportedLater(state: InterpreterState, file: string, name: string): Value {
+  // Once per file, run the top-level statements and the functions that assign `exports[…]`. The key of the empty name marks that as done.
   const looked = exportKey(file, '');
   if (!state.variables.has(looked)) {
     state.variables.set(looked, UNKNOWN); // a cycle ends here
@@ -43,6 +45,7 @@ export function selfOf(state: InterpreterState, { file, id, self }: FunctionValu
   return ids.has(id) ? ownExports(state, file) : self;
 }
 
+/** Returns the ids of the functions that a top-level statement exports as methods. The facts show `exports.close = …` as a declaration. */
 function methodsExported({ functions }: FileFacts, step: Step): readonly number[] {
   if (step.kind !== 'declare' || step.binding.kind !== 'name') return [];
   const {

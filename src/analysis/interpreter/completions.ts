@@ -1,3 +1,4 @@
+// A completion is an error-first callback that reports the end of a call: `save(order, (error, saved) => …)`.
 import { oncePerObject } from '../../core/memo.js';
 import type { FunctionFact } from '../../ir/facts.js';
 import { allAlternatives, type FunctionValue, type Scope } from '../domain/values.js';
@@ -21,8 +22,8 @@ export function findCompletion({ program }: InterpreterState, { args }: Pick<Cal
 }
 
 /**
- * Returns the callback that a call spells out, if the callee lost it on the way and never called it. The caller then
- * runs it after the call, and not as an entry in which nothing was written.
+ * Returns a call's inline completion if the interpreter never saw the callee call it, or else null. The callback is then run
+ * after the call. Otherwise it would be analysed as a separate entry, without the callee's writes.
  */
 export function findLostCompletion(state: InterpreterState, call: Call): FunctionValue | null {
   const callback = call.fact.args.at(-1)?.kind === 'function' ? findCompletion(state, call) : null;
@@ -33,7 +34,7 @@ export function findLostCompletion(state: InterpreterState, call: Call): Functio
   return calledIn(callback.scope).has(callback.id) ? null : callback;
 }
 
-/** Returns the functions that a wrapper may run for this call: those that it was built from, and those that it is given. */
+/** Returns the functions that a wrapper may run for this call: captured ones, `retry(save)`, and the arguments before the callback. */
 export function functionsBehind(
   { program }: InterpreterState,
   wrapper: FunctionValue,

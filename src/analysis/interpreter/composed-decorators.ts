@@ -1,3 +1,4 @@
+// Resolves project decorators that are built from a library's: `const Audited = () => applyDecorators(UseInterceptors(Audit))`.
 import { oncePerObject } from '../../core/memo.js';
 import type { DecoratorFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -71,6 +72,7 @@ export function decoratorsIn(state: InterpreterState, file: string, decorator: D
   );
 }
 
+/** Returns the library decorators in a decorator's value. A library decorator keeps its arguments in `extra`, under `'0'`, `'1'` and so on. */
 function parts(state: InterpreterState, value: Value): readonly Part[] {
   return alternatives(value).flatMap((each) => {
     if (each.kind === 'function') return appliedBy(state, each);

@@ -1,3 +1,4 @@
+// Tracks members of instances whose key is a module constant, such as a symbol: `context[MANAGER]`.
 import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -24,7 +25,7 @@ export function constantKey(
   return symbol?.kind === 'variable' ? `[${symbolKey(symbol)}]` : null;
 }
 
-/** Returns the value of `instance[KEY]`, by running every function that assigns under that constant. */
+/** Returns the value of `instance[KEY]`, by running every function that assigns under that constant. Transaction handles are preferred. */
 export function keyedMember(state: InterpreterState, frame: Frame, ref: ClassRef, index: Expression): Value {
   const key = constantKey(state, frame, index);
   if (key === null) return UNKNOWN;
@@ -57,6 +58,7 @@ function settersOf(
   return getOrMake(indexes, state.program, () => makeIndex(state)).get(key) ?? [];
 }
 
+/** Maps each constant key to the top-level functions and methods that assign under it, directly or in a closure. */
 function makeIndex(state: InterpreterState): Map<string, { file: string; fact: FunctionFact }[]> {
   const index = new Map<string, { file: string; fact: FunctionFact }[]>();
   for (const facts of state.program.files.values()) {

@@ -9,7 +9,7 @@ import { decidedTest, optionAt } from './options.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
 
-/** Marks a literal or enum argument as constant for this run of the callee. */
+/** Returns an argument's value, marked as constant (`isLiteral`) if it is a literal or enum member. Only a variable passes the mark on. */
 export function asWritten(state: InterpreterState, frame: Frame, arg: Expression, value: Value): Value {
   if (arg.kind === 'boolean') return { kind: 'boolean', value: arg.value };
   if (value.kind !== 'string') return value;
@@ -39,7 +39,7 @@ function constantOf(state: InterpreterState, frame: Frame, e: Expression): strin
     const event = givenAs(state, frame, e.object);
     const tag = event?.kind === 'object' ? event.fields.get(e.name) : undefined;
     if (tag?.kind !== 'string' || tag.varies === true) return null;
-    state.choosers.add(frame.ref);
+    state.choosers.add(frame.ref); // this run skips the function's code for other event types
     return tag.value;
   }
   const value = givenAs(state, frame, e);
@@ -54,7 +54,7 @@ function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | nul
   }
   if (test.kind !== 'choice' || test.arms.length !== 1) return partIs(test);
   const parts = [test.first, ...test.arms].map((part) => outcomeOf(part, partIs));
-  const decisive = test.yieldsFirst; // `||` is true with one part, `&&` false
+  const decisive = test.yieldsFirst; // true for `||`, which one true operand decides; false for `&&`
   return parts.includes(decisive) ? decisive : parts.includes(null) ? null : !decisive;
 }
 
@@ -86,6 +86,7 @@ export function comparedConstant(state: InterpreterState, frame: Frame, test: Ex
   return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? compared(state, frame, part));
 }
 
+/** Evaluates one `===` or `!==` of a constant parameter with a string. Null if undecided. */
 function compared(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   if (test.kind !== 'other' || test.operator === undefined || !/^[!=]==?$/.test(test.operator)) return null;
   const [left, right] = test.parts as [Expression, Expression];

@@ -1,3 +1,4 @@
+// Interprets `new C(…)` and `super(…)`: constructors and field initializers.
 import type { FunctionRef } from '../../core/finding.js';
 import { getOrMake } from '../../core/memo.js';
 import type { CallFact, ClassFact, Expression, FunctionFact } from '../../ir/facts.js';
@@ -17,6 +18,7 @@ import { pushCall } from './push-calls.js';
 import { functionRef, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
+/** One constructor call: the class, the new instance and the arguments. */
 interface Made {
   readonly ref: ClassRef;
   readonly self: Value;
@@ -85,6 +87,7 @@ export function pushSuper(state: InterpreterState, frame: Frame, call: Call): vo
   frame.nodes.push(...initialised(state, ref, self));
 }
 
+/** Adds a construction's effects to the frame as a call node, if there are any. */
 function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact): void {
   const body = constructed(state, frame.home, made);
   if (kindsIn(body) === NO_KINDS) return;
@@ -108,13 +111,14 @@ function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact)
   );
 }
 
-/** The constructor of a class, or the class where it has none. */
+/** Returns the place and name of a class's constructor, or of the class itself if it declares none. */
 function constructorRef(state: InterpreterState, { file, id }: ClassRef): FunctionRef {
   const { constructorId, name, line, start, end } = state.program.classFact({ file, id });
   if (constructorId !== null) return functionRef(state, file, state.program.functionFact(file, constructorId));
   return { file, line, span: { file, start, end }, className: name, name: `${name ?? '(anonymous)'}.constructor` };
 }
 
+/** Returns the effects of a construction, in order: an implicit base constructor, the field initializers, the constructor body. */
 function constructed(state: InterpreterState, home: FunctionRef, { ref, self, args }: Made): readonly Node[] {
   const key = `new:${classKey(ref)}`;
   if (state.running.has(key)) return [];
@@ -123,7 +127,7 @@ function constructed(state: InterpreterState, home: FunctionRef, { ref, self, ar
   const base = state.program.baseOf(ref);
   const before =
     base?.kind === 'class' ? (constructorId === null ? constructed(state, home, { ref: base, self, args }) : []) : [];
-  // `super(…)` sets the fields of a class that has a constructor and a base.
+  // In a class with a constructor and a base, `pushSuper` runs the field initializers instead.
   const own = constructorId !== null && base?.kind === 'class' ? [] : initialised(state, ref, self);
   const body =
     constructorId === null

@@ -1,3 +1,4 @@
+// Finds a field's value from the constructor, without running all of it. `heir` is the instance's class: `ref` or a subclass.
 import type { Expression, Step } from '../../ir/facts.js';
 import { allSteps, visitExpression, visitSteps } from '../../ir/visit.js';
 import {
@@ -22,7 +23,7 @@ import { moduleFrame } from './modules.js';
 import { bind } from './parameters.js';
 import { functionRef, homeOf, type Frame, type InterpreterState } from './state.js';
 
-/** Returns the value that a constructor assigns to a field, for instances of `heir`. */
+/** Returns the value that a constructor gives a field: as a parameter property, by `this.name = …`, or by copying an object into `this`. */
 export function constructorField(state: InterpreterState, ref: ClassRef, name: string, heir = ref): Value {
   const { constructorId } = state.program.classFact(ref);
   if (constructorId === null) return UNKNOWN;
@@ -84,7 +85,7 @@ function usedBy(
 
 type Declared = Extract<Step, { kind: 'declare' }>;
 
-/** Returns the source of `this.name = value`, or of `Object.assign(this, services)` with `isWhole` set. */
+/** Returns the source of `this.name = value`, or of `Object.assign(this, services)`. `isWhole`: the source is an object that has the field. */
 function putOnThis(e: Expression, name: string): { readonly value: Expression; readonly isWhole: boolean } | null {
   if (e.kind === 'assign')
     return e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === name
@@ -125,9 +126,10 @@ export function constructorParameter(state: InterpreterState, ref: ClassRef, ind
   if (injected.kind !== 'unknown' && injected.kind !== 'maker')
     return completed(state, narrowToPassed(injected, givenAnywhere), givenAnywhere);
   const anywhere = givenAnywhere();
-  // For a function, the actual argument is more precise than the declared type.
+  // A `maker` is a function known only by its type, so the actual argument is more precise.
   const given = injected.kind === 'maker' && !isTold(anywhere) ? injected : orElse(anywhere, injected);
   if (parameter.defaultValue === null || (isTold(given) && !isLeftOut(state, ref, index))) return given;
+  // If some caller passes an unknown value, the default is only one possibility, and is marked as `varying`.
   const byDefault = inFile(ref.file, parameter.defaultValue);
   return isTold(given)
     ? union(byDefault, given)
@@ -145,7 +147,7 @@ function targetOf({ module, type }: ExternalValue, given: Value): string | null 
   return targets.size === 1 ? only : null;
 }
 
-/** Fills the unknown members of a declared type from the actual arguments: `constructor(parts: Parts)`. A library client passed for it replaces the type. */
+/** Fills the unknown members of a declared type from the arguments passed: `constructor(parts: Parts)`. A library client replaces the type. */
 export function completed(state: InterpreterState, declared: Value, given: () => Value): Value {
   if (declared.kind === 'array' && declared.items.every(({ kind }) => kind === 'unknown' || kind === 'maker'))
     return functionsAmong(given()) ?? declared;

@@ -2,7 +2,7 @@ import type { BindingFact, Expression, Step } from '../../ir/facts.js';
 import { allSteps, dotted } from '../../ir/visit.js';
 import type { Program } from '../symbols/program.js';
 
-/** A loop that gives one object the members of another. */
+/** A loop that copies the members of `source` to `target`. */
 export interface KeyCopy {
   readonly target: Expression;
   readonly source: Expression;
@@ -22,6 +22,7 @@ export function readKeyCopy(program: Program, file: string, step: Step): KeyCopy
   return findCopy(call.callee.object, parameters[0]?.binding ?? null, body);
 }
 
+/** Finds `target[key] = source[key]` in a loop body, or `target[key] = item` if the loop binds `[key, item]` over `Object.entries(source)`. */
 function findCopy(over: Expression, binding: BindingFact | null, body: readonly Step[]): KeyCopy | null {
   const entriesOf = over.kind === 'call' && dotted(over.callee) === 'Object.entries' ? over.args[0] : undefined;
   const [key, item] = (binding?.kind === 'array' ? binding.items : [binding]).map((each) =>

@@ -3,7 +3,7 @@ import { emptyAsyncContext } from './async-context.js';
 import { BUDGET, emptyAccount } from './budget.js';
 import type { InterpreterState, Project } from './state.js';
 
-/** Returns the state of an interpreter that has run nothing yet. */
+/** Returns the state of an interpreter that has run nothing yet. The fields are documented in `state.ts`. */
 export function createState(project: Project): InterpreterState {
   const state: InterpreterState = {
     ...project,

@@ -20,6 +20,7 @@ export function promisedResult(state: InterpreterState, ref: ClassRef, method: s
   return UNKNOWN;
 }
 
+/** Returns a method's return type as declared by an interface or its bases. A class may be used as an interface too. */
 function returnTypeInInterface(state: InterpreterState, port: Symbol | null, method: string, depth: number): Value {
   if (port?.kind === 'class') return returnTypeInClass(state, port, method);
   const fact = port?.kind === 'interface' ? state.program.interfaceFact(port.file, port.name) : undefined;

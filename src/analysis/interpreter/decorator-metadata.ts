@@ -1,3 +1,5 @@
+// Models reads of decorator metadata, such as Nest's `reflector.get(KEY, context.getHandler())`. A `decorated` value is a handler or
+// class with its decorators. As results, `NOTHING` is certainly absent and `THERE` is certainly true.
 import type { Asking } from '../../adapters/type-shape.js';
 import type { InterceptorMatcher } from '../../adapters/wiring.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
@@ -19,7 +21,7 @@ import { chainOf } from './class-hierarchy.js';
 import { decoratorsIn } from './composed-decorators.js';
 import type { Frame, InterpreterState } from './state.js';
 
-/** Returns what an interceptor's context exposes: the handler and its class, each with its decorators. */
+/** Returns the results of an interceptor's `context.getHandler()` and `context.getClass()`, by the method names in `tells`. */
 export function interceptorContextOf(
   state: InterpreterState,
   { file, self }: FunctionValue,
@@ -66,6 +68,7 @@ export function readDecoratorMetadata(
   const key = keyOf(program, frame, fact.args[0], args[0]);
   const on = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);
   if (key === null || on.length === 0) return null;
+  // For each target, whether the key may be set on it. `asking` is `each` for a reader that returns one result per target.
   const found = on.map(
     (each) =>
       each.kind !== 'decorated' || each.by.some(({ file, decorator }) => mayPut(program, { file, decorator }, key)),
@@ -89,7 +92,7 @@ function isSet(state: InterpreterState, { by }: Extract<Value, { kind: 'decorate
     );
 }
 
-/** Returns the metadata key. Null if it is unknown, or comes from a library whose decorators may set it. */
+/** Returns the metadata key; a leading `"` marks a string. Null if it is unknown, or comes from a library whose decorators may set it. */
 function keyOf(
   program: Program,
   { file, scope }: Frame,

@@ -7,7 +7,7 @@ import { spanOf } from '../symbols/keys.js';
 import type { Program } from '../symbols/program.js';
 import { variableValue } from '../symbols/tokens.js';
 
-/** The expression that becomes the message, without what turns it into text or bytes: `Buffer.from(JSON.stringify(x))` → `x`. */
+/** Returns the expression that becomes the message, and its encoding: `x` and `json-buffer` for `Buffer.from(JSON.stringify(x))`. */
 export function messageExpression(file: string, scope: Scope, e: Expression): MessageExpression {
   const unwrapped = unwrap(scope, e, 0);
   return { span: spanOf(file, unwrapped.expression), encoding: unwrapped.encoding };
@@ -35,7 +35,7 @@ function unwrap(
   return { expression: e.kind === 'await' || e.kind === 'cast' ? e.of : e, encoding: 'plain' };
 }
 
-/** `JSON.stringify` without a replacer, which would pick or change fields. */
+/** True for `JSON.stringify` without a replacer, which would pick or change fields. An `other` without parts stands for `null`. */
 function isWholeJson({ callee, args: [, replacer] }: CallFact): boolean {
   return (
     dotted(callee) === 'JSON.stringify' &&
@@ -45,7 +45,7 @@ function isWholeJson({ callee, args: [, replacer] }: CallFact): boolean {
   );
 }
 
-/** `Buffer.from` with the encoding that the relay uses. */
+/** True for `Buffer.from` with UTF-8, the encoding in which the outbox relay sends messages. */
 function isUtf8({ callee, args: [, encoding] }: CallFact): boolean {
   return (
     dotted(callee) === 'Buffer.from' &&
@@ -80,8 +80,8 @@ export function parameterBehind(scope: Scope, e: Expression, depth = 0): number 
 }
 
 /**
- * The parameter of the enclosing function that an expression passes on unchanged, or merely turned into text or bytes; null when it
- * is anything else. What is picked out of a parameter, or built from it, is not the parameter.
+ * Returns the index of the enclosing function's parameter that an expression passes on unchanged, or only encoded as JSON or bytes.
+ * Null for anything else, such as `order.id` or `{ order }`. A scope with `isBoundary` is a called function's, not an inlined callback's.
  */
 export function passedParameter(program: Program, file: string, scope: Scope, e: Expression, depth = 0): number | null {
   if (depth > 6) return null;
@@ -102,7 +102,7 @@ export function passedParameter(program: Program, file: string, scope: Scope, e:
   return null;
 }
 
-/** `JSON.stringify`, `Buffer.from`, or a function of the project that only passes its first parameter to such. */
+/** True for `JSON.stringify`, `Buffer.from`, or a project function that only returns its first parameter, as it is or encoded by these. */
 function isEncoder(program: Program, file: string, call: CallFact, depth: number): boolean {
   const name = dotted(call.callee);
   if (isWholeJson(call) || isUtf8(call)) return true;
@@ -125,7 +125,7 @@ function isEncoder(program: Program, file: string, call: CallFact, depth: number
   );
 }
 
-/** A function declared under a name, or held by a constant of that name. */
+/** Returns the function that is declared under a name or held by a constant of that name, or null. */
 function functionNamed(program: Program, file: string, name: string): { file: string; id: number } | null {
   const symbol = program.lookup(file, name);
   if (symbol?.kind === 'function') return symbol;

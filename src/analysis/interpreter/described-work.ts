@@ -31,15 +31,15 @@ export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFa
   const scope: Node = {
     kind: 'scope',
     transaction,
-    ambient: 'all',
-    holdsOthers: true,
+    ambient: 'all', // queries join it without a handle
+    holdsOthers: true, // transactions opened inside are part of it
     body: nodes.slice(args, call),
     line: fact.line,
   };
   nodes.splice(args, call - args, scope);
 }
 
-/** `Effect.gen(…)`, `Effect.tryPromise(…).pipe(…)`. */
+/** True for a call that builds a lazy computation: `Effect.gen(…)`, `Effect.tryPromise(…).pipe(…)`. */
 function isDescription(state: InterpreterState, file: string, e: Expression): boolean {
   if (e.kind !== 'call') return false;
   if (e.callee.kind === 'member' && e.callee.object.kind === 'call') return isDescription(state, file, e.callee.object);

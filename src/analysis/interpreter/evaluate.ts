@@ -1,3 +1,4 @@
+// Evaluates expressions. `NOTHING` is a value that is certainly absent or false; `THERE` is one that is certainly present or true.
 import { getOrMake } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type Range } from '../../ir/facts.js';
 import { besides, concatenated, either, statementOf } from '../domain/strings.js';
@@ -85,8 +86,10 @@ export function evaluate(state: InterpreterState, frame: Frame, e: Expression): 
       const operand = evaluate(state, frame, e.of);
       const value = state.model.await(state, frame, e.of, operand) ?? operand;
       pushSettled(frame, e.of);
+      // `yield` and `yield*` are also `await` nodes, with `gives` set. A generator's result is the list of its items.
       if (e.gives !== undefined && isThing(value))
         frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });
+      // In the Effect library, `yield* Orders` asks for the service with that tag.
       return value.kind === 'class'
         ? (state.model.inject(state, frame.file, { kind: 'tag', ref: value.ref }) ?? value)
         : awaitedValue(state, value);
@@ -133,6 +136,7 @@ export function nameValue(state: InterpreterState, frame: Frame, name: string): 
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const value = scope.names.get(name);
     if (
+      // A closure may have assigned the variable by now.
       value?.kind === 'undefined' &&
       !scope.parameters.has(name) &&
       setByClosures(state.program.facts(frame.file)).has(name)
@@ -152,7 +156,7 @@ export function nameValue(state: InterpreterState, frame: Frame, name: string): 
     : value;
 }
 
-/** Returns the value or, if it is unknown, the global or conventional parameter that an adapter declares under this name. */
+/** Returns the value or, if it is unknown, the global or conventional parameter that an adapter declares. `module:*` is a whole package. */
 function orOfLibrary({ catalog }: InterpreterState, name: string, value: Value): Value {
   const told = isKnown(value) && value.kind !== 'undefined' ? undefined : catalog.variable(name);
   if (told === undefined) return value;
@@ -210,6 +214,7 @@ function superMember(
 /** A literal's id is the same string each time, so that keys need not hash it again. */
 const objectIds = new WeakMap<Expression, string>();
 
+/** Evaluates an object literal. If it spreads a library client, `{ ...db, pool }`, returns that client with the other fields as `extra`. */
 function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'object' }>): Value {
   const fields = new Map<string, Value>();
   const object: Value = { kind: 'object', fields, id: getOrMake(objectIds, e, () => `${frame.file}:${e.start}`) };
@@ -221,6 +226,7 @@ function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
         ? spreadable(state, evaluate(state, frame, property.value))
         : evaluate(state, frame, property.value);
     if (
+      // In a project that builds its own request context, a registered handler in an object escapes.
       state.contextTypes.size > 0 &&
       given.kind === 'function' &&
       state.handlers.has(functionKey(given.file, given.id))
@@ -329,6 +335,7 @@ function isEmptyDefault(e: Expression): boolean {
   }
 }
 
+/** Evaluates `a ? b : c`, `a && b` (one arm), and `a || b` or `a ?? b` (`yieldsFirst`). Skips an arm that cannot run. */
 function choiceValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'choice' }>): Value {
   const narrowed = e.yieldsFirst ? null : narrowedChoice(state, frame, e);
   if (narrowed !== null) return narrowed;
@@ -369,6 +376,7 @@ function branch(
   });
   frame.nodes = outer;
   if (bodies.some((body) => body.nodes.length > 0)) {
+    // For a test such as `result.rowCount === 0`, marks the arm in which the write changed nothing.
     const empty = test === null ? null : emptyWrite(state, frame, test);
     frame.nodes.push({
       kind: 'choice',

@@ -1,3 +1,4 @@
+// Finds consecutive `if` statements of which at most one runs, so that no path leads through two of them.
 import type { Expression, Step } from '../../ir/facts.js';
 import { dotted, visitExpression, visitSteps } from '../../ir/visit.js';
 
@@ -29,6 +30,7 @@ export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step
   return result;
 }
 
+/** Nests each run of exclusive `if` steps, so that each is the `else` of the one before. */
 function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   const result: Step[] = [];
   for (let at = 0; at < steps.length;) {
@@ -64,7 +66,7 @@ function leadingExclusiveIfs(steps: readonly Step[], bodyOf: BodyOf): readonly I
 }
 
 function testOf(test: Expression): Test | null {
-  // `state === 'granted' && isNew`
+  // Of `state === 'granted' && isNew`, only the comparison counts.
   if (test.kind === 'choice' && !test.yieldsFirst && test.arms.length === 1)
     return [test.first, ...test.arms].map(testOf).find((part) => part?.isFlag === false) ?? null;
   if (test.kind === 'name') return { subject: test.name, constant: 'true', isFlag: true };

@@ -1,4 +1,5 @@
 // Properties that the project adds to framework objects: `request.bus = bus`, `fastify.decorate('bus', bus)`.
+// An adapter marks a type as extensible with `puts` (its setter methods, each with the type that it extends) and `finds` (its getters).
 import type { Catalog } from '../../adapters/catalog.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
@@ -79,6 +80,7 @@ export function noteDecoration(state: InterpreterState, file: string, { method, 
   if (method !== DECORATE) return;
   const at = args[1]?.kind === 'string' && args.length > 2 ? 1 : 0;
   const [name, value, options] = [args[at], args[at + 1], args[at + 2]];
+  // With hapi's `{ apply: true }`, the value is a factory.
   const isMade = options?.kind === 'object' && options.fields.has('apply');
   if (name?.kind === 'string' && value !== undefined)
     noteExtension(state, { file, type: ANYTHING, name: name.value }, isMade ? factoryResult(state, value) : value);
@@ -154,13 +156,14 @@ function factoryResult(state: InterpreterState, value: Value): Value {
     : value;
 }
 
-/** How a framework calls functions. */
+/** The arguments and the receiver with which a framework calls a handler. */
 interface Calling {
   readonly given: readonly Value[];
   /** The receiver; null if unknown. */
   readonly self: Value | null;
 }
 
+/** Records how the framework will call the functions among these values, also inside arrays and objects: `{ preHandler: [check] }`. */
 function noteHandlers(state: InterpreterState, values: readonly Value[], calling: Calling, depth = 0): void {
   for (const value of values.flatMap(alternatives)) {
     if (value.kind === 'function')
@@ -176,7 +179,7 @@ function noteHandler(
   { isArrow, classId }: FunctionFact,
   { given, self }: Calling,
 ): void {
-  // Each plug-in gets its own application instance, a child of the one that registers it.
+  // Each plug-in gets its own application instance (identified by `madeAt`), a child of the one that registers it.
   state.handlers.set(
     key,
     given.map((each) =>
@@ -223,6 +226,7 @@ function countValuesOf({ extensions: { values } }: InterpreterState, name: strin
   );
 }
 
+/** Returns the value of a top-level function or method, with its `this`. */
 function ownFunction(file: string, { id, classId, isStatic }: FunctionFact): Value {
   const ref = classId === null ? null : { file, id: classId };
   return {
@@ -239,6 +243,7 @@ const indexOf = oncePerObject(makeIndex);
 /** Kinds of expression that yield plain data, never a client or service. */
 const DATA: ReadonlySet<Expression['kind']> = new Set(['string', 'number', 'template', 'other', 'array']);
 
+/** Maps a property name to the functions that may set it. Skips `this.name = …` and plain data, except for an empty array. */
 function makeIndex({ program, catalog }: InterpreterState): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
   for (const { file, functions } of program.files.values()) {

@@ -1,3 +1,4 @@
+// Finds the implementations of an interface that are not classes: typed object literals and the results of factory functions.
 import { oncePerObject } from '../../core/memo.js';
 import type { Expression, MemberFact, TypeFact } from '../../ir/facts.js';
 import { isOfTests } from '../../workspace/paths.js';
@@ -19,7 +20,7 @@ interface Written {
   readonly isLater?: boolean;
 }
 
-/** Limits on candidate objects and on factories. More factories are allowed, since many only forward another's result: `getStore()`. */
+/** Above these counts the result is unknown. More factories than objects are allowed, since many only forward a result: `getStore()`. */
 const MOST = 3;
 const MOST_MAKERS = 16;
 
@@ -29,7 +30,7 @@ export function madeObjects(state: InterpreterState, symbol: Symbol, members: re
   const key = `${symbolKey(symbol)}:made`;
   const known = state.instances.get(key);
   if (known !== undefined) return known;
-  state.instances.set(key, UNKNOWN);
+  state.instances.set(key, UNKNOWN); // a cycle ends here
   const makers = makersOf(state.program, symbol);
   if (makers.length > MOST_MAKERS) return UNKNOWN;
   const declared = makers.flatMap((maker) =>
@@ -50,6 +51,7 @@ function eachOf(values: readonly Value[]): Value {
   return union(...(objects.length < 2 ? objects : objects.map((each) => ({ ...each, isGuess: true }))));
 }
 
+/** Runs a factory, and also the function that it returns if `isLater`. Returns the possible results. */
 function madeBy(
   state: InterpreterState,
   { file, id, makes }: Extract<Maker, { readonly id: number }>,
@@ -106,6 +108,7 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   return found;
 }
 
+/** Unwraps a return type to `Store`: from `Promise<Store>`, `Effect.Effect<Store>`, `() => Store` or an alias of a function type. */
 function producedType(
   program: Program,
   {

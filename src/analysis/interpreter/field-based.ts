@@ -1,3 +1,4 @@
+// Field-based analysis: resolves a property by its name alone, when the receiver is not known.
 import { promisified } from '../../adapters/catalog.js';
 import { oncePerObject } from '../../core/memo.js';
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
@@ -15,6 +16,7 @@ const BUDGET = 1_000;
 /** Reads a member. If the receiver may have untracked properties, falls back to a lookup by name: `ctx.bus`, `const { bus } = ctx`. */
 export function resolveMemberWithFallback(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
   if (!state.isJavaScript) return memberValue(state, frame, value, name);
+  // Open: an unknown value that comes from no package (`foreign`), or an object that lacks the field.
   const isOpen =
     value.kind === 'unknown'
       ? value.foreign === undefined
@@ -26,6 +28,7 @@ export function resolveMemberWithFallback(state: InterpreterState, frame: Frame,
     state.catalog.isForeign(value.module) &&
     nameIndex(state).decorated.has(name);
   const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), own) : own;
+  // An unknown member that is named like a data access object counts as coming from a placeholder package.
   return found.kind === 'unknown' && found.foreign === undefined && DATA_ACCESS_OBJECT.test(name)
     ? { kind: 'unknown', foreign: 'data-access' }
     : found;
@@ -39,7 +42,7 @@ function resolvePropertyByName(state: InterpreterState, file: string, name: stri
   const { byName } = state;
   if (!nameIndex(state).all.has(name)) return UNKNOWN;
   if (!byName.known.has(name)) {
-    // A lookup nested in another may be incomplete, so its callers are not memoized.
+    // A lookup nested in another may be incomplete. Counting a change keeps its callers from being memoized.
     if (byName.isSeeking) state.kept.changes += 1;
     else byName.known.set(name, seek(state, name));
   }
@@ -48,6 +51,7 @@ function resolvePropertyByName(state: InterpreterState, file: string, name: stri
   return thing === undefined || other !== undefined || !isService(state, thing) ? UNKNOWN : asGuess(thing);
 }
 
+/** Runs the functions that assign a property, on a budget of their own. Returns the assigned values by package. */
 function seek(state: InterpreterState, name: string): Extension {
   const { budget, depth, cuts, cut } = state;
   Object.assign(state, { budget: BUDGET, depth: 0, cut: new Map() });
@@ -95,12 +99,13 @@ function isService(state: InterpreterState, value: Value): boolean {
   );
 }
 
-/** The groups of functions that the project gathers from plug-ins. */
+/** Returns the groups of functions that the project gathers from plug-ins, which are indexed in the same pass as the names. */
 export function groupsOf(state: InterpreterState): Groups {
   return nameIndex(state).groups;
 }
 
 interface Names {
+  /** The names that may be resolved by name alone. */
   readonly all: ReadonlySet<string>;
   /** Names that are registered with a framework, as by `server.decorate`. */
   readonly decorated: ReadonlySet<string>;
@@ -143,6 +148,7 @@ function ownEffectNames({ catalog, program }: InterpreterState): ReadonlySet<str
   return names;
 }
 
+/** Adds every name in a receiver: `ctx`, `db` and `orders` for `ctx.db.orders()`. */
 function addNames(receiver: Expression, names: Set<string>): void {
   for (let e = receiver; ;) {
     if (e.kind === 'member' || e.kind === 'name') names.add(e.name);

@@ -10,13 +10,14 @@ type Index = ReadonlyMap<string, readonly { readonly file: string; readonly fold
 
 const indexes = new WeakMap<Program, Index>();
 
-/** Resolves an undeclared name that a framework makes global from a folder: `Order` is `api/models/Order.js`. */
+/** Resolves an undeclared name that a framework makes global from a folder: in Sails, `Order` is `api/models/Order.js`. */
 export function namedByFolder(state: InterpreterState, from: string, name: string): Value {
   const index = getOrMake(indexes, state.program, () => indexOf(state));
-  // Each application has its own.
+  // Each application has its own folder: take the one whose root contains the file `from`.
   const found = index
     .get(name)
     ?.find(({ file, folder }) => from.startsWith(file.slice(0, file.lastIndexOf(`${folder}/`))));
+  // The adapter gives the library type of the folder's files, or `exports` for a file's own `module.exports` (`*default`).
   const yields = found === undefined ? undefined : state.catalog.folders.get(found.folder);
   if (found === undefined || yields === undefined) return UNKNOWN;
   const whole = state.program.exportOf(found.file, '*default');

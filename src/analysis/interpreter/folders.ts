@@ -1,3 +1,4 @@
+// Resolves modules that are loaded by a computed path. `${}` marks an unknown part; the export `*default` is `module.exports`.
 import { posix } from 'node:path';
 import type { Expression } from '../../ir/facts.js';
 import { alternatives, union, type Value } from '../domain/values.js';
@@ -121,7 +122,7 @@ function filesAt({ program }: InterpreterState, from: string, path: Expression |
   );
 }
 
-/** The folder of `path.join(__dirname, 'models', file)`, `__dirname + '/' + file`, `` `./models/${file}` ``; null: it can't be told. */
+/** Returns the folder of `path.join(__dirname, 'models', file)`, `__dirname + '/' + file` or `` `./models/${file}` ``; null if unknown. */
 function folderOf(here: string, e: Expression): string | null {
   if (e.kind === 'call' && e.callee.kind === 'member' && (e.callee.name === 'join' || e.callee.name === 'resolve'))
     return joined(here, e.args);
@@ -131,6 +132,7 @@ function folderOf(here: string, e: Expression): string | null {
   return e.text.startsWith('.') ? posix.join(here, posix.dirname(e.text)) : null;
 }
 
+/** Joins the parts between a leading `__dirname` and the file name onto `here`. Null unless they are all string literals. */
 function joined(here: string, [first, ...rest]: readonly Expression[]): string | null {
   if (first?.kind !== 'name' || first.name !== '__dirname') return null;
   const folders = rest.slice(0, -1).map((part) => (part.kind === 'string' ? part.value : null));

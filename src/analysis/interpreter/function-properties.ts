@@ -1,3 +1,4 @@
+// Properties of functions. A closure keeps them in its scope; those of a top-level function are read from the module's assignments.
 import { getOrMake } from '../../core/memo.js';
 import type { FileFacts } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -45,7 +46,7 @@ export function readFunctionProperty(state: InterpreterState, { file, id, scope 
 
 const named = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
 
-/** The name of a function at the top of a module, also that of the variable that holds it. */
+/** Returns the name of a top-level function, or of the variable that holds it; null for other functions. */
 function nameOfFunction(facts: FileFacts, id: number): string | null {
   const names = getOrMake(named, facts, () => {
     const held = facts.top.flatMap((step) =>

@@ -1,3 +1,4 @@
+// Infers the result of a generic function from its signature. A type name that does not resolve is taken to be a type parameter.
 import type { FunctionFact, TypeFact } from '../../ir/facts.js';
 import { alternatives, isKnown, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { homeOf, type InterpreterState } from './state.js';
@@ -48,12 +49,12 @@ export function namedResult(
   const type = returns?.name === 'Promise' ? returns.args[0] : returns;
   if (type?.kind !== 'keyed') return UNKNOWN;
   const name = args[parameters.findIndex((parameter) => plainName(parameter.type) === type.name)];
-  const [of = null] = type.args;
+  const [of = null] = type.args; // for the `keyed` type `Parts[K]`, this is `Parts`, and `type.name` is `K`
   const whole = name?.kind === 'string' ? (heldAs(state, self, of) ?? typeValue(state, file, of)) : UNKNOWN;
   return name?.kind === 'string' && whole.kind === 'object' ? (whole.fields.get(name.value) ?? UNKNOWN) : UNKNOWN;
 }
 
-/** `T` of `T` and of `Promise<T>`. */
+/** Returns `T` for the types `T` and `Promise<T>`; null for other forms. */
 function plainName(type: TypeFact | null): string | null {
   if (type?.kind !== 'reference') return null;
   if (type.name === 'Promise') return plainName(type.args[0] ?? null);

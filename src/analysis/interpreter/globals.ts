@@ -1,3 +1,4 @@
+// Resolves global variables, by running the code that assigns them.
 import { oncePerObject } from '../../core/memo.js';
 import { EXPORTED, type Expression, type FunctionFact, type Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -9,6 +10,7 @@ import { functionRef, type InterpreterState } from './state.js';
 import { runSteps } from './steps.js';
 import { summarizeFunction } from './summaries.js';
 
+/** A function or top-level statement that assigns a global. */
 interface Site {
   readonly file: string;
   readonly at: FunctionFact | Step;
@@ -16,12 +18,12 @@ interface Site {
 
 const OBJECTS: ReadonlySet<string> = new Set(['global', 'globalThis']);
 
-/** The name of a property of the global object that an expression stands for: `global.bus`. */
+/** Returns `bus` for `global.bus` or `globalThis.bus`; null for other expressions. */
 export function globalName(e: Expression): string | null {
   return e.kind === 'member' && e.object.kind === 'name' && OBJECTS.has(e.object.name) ? e.name : null;
 }
 
-/** Key of a global that is assigned. */
+/** Returns the key of a global in `state.assigned`. */
 export function globalKey(name: string): string {
   return `global#${name}`;
 }
@@ -36,7 +38,7 @@ export function globalValue(state: InterpreterState, file: string, name: string)
       ? [...steps, ...assigners].map((at) => ({ file, at }))
       : (indexOf(state.program).get(name) ?? []);
   if (sites.length === 0) return UNKNOWN;
-  // A variable of the module may have the same name, `const prisma = global.prisma || …`.
+  // Marks the sites as run. The key differs from that of a module variable of the same name: `const prisma = global.prisma || …`.
   const looked = `${globalKey(name)}@${file}`;
   if (!state.variables.has(looked)) {
     state.variables.set(looked, UNKNOWN); // a cycle ends here
@@ -47,7 +49,7 @@ export function globalValue(state: InterpreterState, file: string, name: string)
   return value;
 }
 
-/** Other files may put members into a global object: `APP.events = new EventEmitter()`. */
+/** Runs, once, the code in any file that assigns members of a global object: `APP.events = new EventEmitter()`. */
 function fill(state: InterpreterState, name: string): void {
   const filled = `${globalKey(name)}.`;
   if (state.variables.has(filled)) return;
@@ -86,7 +88,7 @@ function makeIndex(program: Program): Map<string, Site[]> {
   return index;
 }
 
-/** `APP.` of `APP.events` and of `global.APP.events`, where no variable of the file has that name. */
+/** Returns the index key `APP.` for the target `global.APP.events`, or for `APP.events` if the file declares no `APP`. Else null. */
 function filledGlobal(program: Program, file: string, target: Expression): string | null {
   if (target.kind !== 'member') return null;
   const { object } = target;

@@ -1,3 +1,5 @@
+// Resolves calls of functions that plug-ins contribute. After `install({ commands: { build } })`, `context.commands.build()` calls
+// `build`; the group is `commands`.
 import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import { alternatives, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -27,7 +29,7 @@ export function noGroups(): Groups {
   return { gathered: new Map(), calls: new Map(), members: new Map() };
 }
 
-/** Notes a call that may register a plug-in, or that gathers a group of one. */
+/** Indexes a call that may register a plug-in, `install({ … })`, or that merges a group, `merge(context.commands, plugIn.commands)`. */
 export function noteGroupCall(
   state: InterpreterState,
   groups: Groups,
@@ -52,7 +54,7 @@ export function noteGroupCall(
     groups.gathered.set(first.name, { by: home.name, property: second.name });
 }
 
-/** Calls a function of a group. Null: the call means none. */
+/** Calls the plug-in function that a call refers to, as a guess, and returns its result. Null if there is no such function. */
 export function callInGroup(
   state: InterpreterState,
   frame: Frame,
@@ -67,7 +69,7 @@ export function callInGroup(
     arg.kind === 'external' && state.contextTypes.has(`${arg.module}:${arg.type}`) ? UNKNOWN : arg,
   );
   const { value } = invoke(state, frame, fn, { ...call, args }, true);
-  // Plug-ins that are not seen may call it as well: it stays an entry.
+  // Unseen plug-ins may call the function too, so it stays marked as uncalled and is also analysed as an entry.
   if (!wasCalled) state.called.delete(key);
   return value;
 }

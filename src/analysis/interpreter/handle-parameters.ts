@@ -1,3 +1,4 @@
+// Tells apart the transactions that an entry (a function run with no caller) receives through different parameters.
 import type { PublishEffect, Transaction, TransactionRef, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import type { ExternalValue } from '../domain/values.js';
@@ -18,7 +19,7 @@ export function tellHandlesApart(state: InterpreterState, { file, scope: { names
     names.set(name, {
       ...value,
       transaction: {
-        kind: 'runner',
+        kind: 'runner', // whatever the handle has open when it is used
         transaction: transactionOfParameter(state, file, name),
         orAmbient: value.transaction.kind === 'none',
       },
@@ -26,6 +27,7 @@ export function tellHandlesApart(state: InterpreterState, { file, scope: { names
   }
 }
 
+/** True for a transaction handle of which only the declared type is known. */
 function isDeclaredHandle(
   { catalog }: InterpreterState,
   { module, type, transaction, isUncertain }: ExternalValue,
@@ -35,6 +37,7 @@ function isDeclaredHandle(
   );
 }
 
+/** Returns the placeholder transaction of a parameter. Its span is empty, since the code that opens it is not known. */
 function transactionOfParameter({ transactions }: InterpreterState, file: string, parameter: string): Transaction {
   const key = `parameter:${file}:${parameter}`;
   const transaction = transactions.get(key) ?? {
@@ -47,7 +50,7 @@ function transactionOfParameter({ transactions }: InterpreterState, file: string
   return transaction;
 }
 
-/** The parameter that a call names as its transaction in an option, `{ transaction: given }`. */
+/** Returns the index of the parameter that a call passes as its transaction option: `tx` in `save({ transaction: tx })`. */
 export function handleParameterOf(
   { program }: InterpreterState,
   { file, scope }: Frame,
@@ -75,6 +78,7 @@ function declaredAs(ref: TransactionRef | undefined): string | undefined {
   return ref?.kind === 'runner' ? ref.transaction.parameter : undefined;
 }
 
+/** Follows an effect's handle up the call stack. Returns the index of the entry's parameter that it comes from, if any. */
 function parameterOfEntry({ effect, stack }: Occurrence<WriteEffect | PublishEffect>): number | undefined {
   return stack.reduceRight(
     (index, { args }) => (index === undefined ? undefined : (args[index]?.parameter ?? undefined)),

@@ -1,3 +1,4 @@
+// Tracks properties that the project puts on a transaction handle, such as a list of callbacks: `tx.afterCommit = []`.
 import type { ExternalValue, Value } from '../domain/values.js';
 import type { InterpreterState } from './state.js';
 
@@ -5,11 +6,12 @@ const TRACKED: ReadonlySet<Value['kind']> = new Set(['array', 'function', 'objec
 
 const listsOnHandles = new WeakSet<Value>();
 
+/** Returns a property's key in `state.assigned`. Null for a row, or for a value that belongs to no known transaction. */
 function keyOf({ transaction: ref, module, type, isRow }: ExternalValue, name: string): string | null {
   return 'transaction' in ref && isRow !== true ? `transaction ${ref.transaction.id} ${module}:${type}.${name}` : null;
 }
 
-/** A member that an adapter describes keeps its meaning when the project wraps it: `client.query = traced(client.query)`. */
+/** True for a member that an adapter describes. It keeps its meaning when the project wraps it: `client.query = traced(client.query)`. */
 function isDescribed({ catalog }: InterpreterState, handle: ExternalValue, name: string): boolean {
   const type = `${handle.module}:${handle.type}`;
   const members = catalog.type(type)?.members ?? {};
@@ -19,7 +21,7 @@ function isDescribed({ catalog }: InterpreterState, handle: ExternalValue, name:
   );
 }
 
-/** Records a property for every function that is given the handle. Does nothing for other values. */
+/** Records a property, so that every function that is passed the handle sees it. Does nothing if `handle` is no transaction handle. */
 export function setHandleProperty(
   state: InterpreterState,
   handle: Value,
@@ -35,7 +37,7 @@ export function setHandleProperty(
   state.kept.changes += 1;
 }
 
-/** Returns the value that was last assigned. The next transaction has another one, so the running calls are not memoized. */
+/** Returns the property's last assigned value. It differs for each transaction, so `kept.changes` is raised to prevent memoization. */
 export function findHandleProperty(state: InterpreterState, handle: ExternalValue, name: string): Value | undefined {
   const key = keyOf(handle, name);
   const value = key === null ? undefined : state.assigned.get(key);

@@ -15,11 +15,12 @@ const MOST_EXPORTS = 40;
 export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'index' }>): Value {
   const object = evaluate(state, frame, e.object);
   const index = evaluate(state, frame, e.index);
-  if (index === WHOLE) return object;
+  if (index === WHOLE) return object; // the placeholder key with which a proxy's `get` trap is asked for its target
   if (endsWithCallback(object) && isLastIndex(e.index)) return object.items.at(-1) ?? UNKNOWN;
   if (object.kind === 'array') return union(...object.items);
   const external =
     object.kind === 'instance' ? externalBase(state, object.ref) : object.kind === 'external' ? object : null;
+  // `prisma[name]`: a library object whose members, whatever their names, are tables of one type.
   const any = external === null ? undefined : state.catalog.type(`${external.module}:${external.type}`)?.anyMember;
   if (external !== null && any !== undefined && 'transaction' in object)
     return {
@@ -29,6 +30,7 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
       target: index.kind === 'string' ? index.value : null,
     };
   if (
+    // A framework object to which the project may add properties: `app['bus']`.
     object.kind === 'external' &&
     index.kind === 'string' &&
     state.catalog.type(`${object.module}:${object.type}`)?.puts !== undefined
@@ -55,7 +57,7 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
   // An element of a value from a package without an adapter: `kafka.publishers[topic].publish(order)`.
   if (object.kind === 'symbol' && state.catalog.isForeign(object.module)) return object;
   if (object.kind !== 'object') return UNKNOWN;
-  if (index.kind !== 'string') handOver(state, [object]); // any of them may be meant
+  if (index.kind !== 'string') handOver(state, [object]); // any closure in the object may be called, so all escape
   return index.kind === 'string'
     ? (object.fields.get(index.value) ?? object.fields.get(ANY_FIELD) ?? UNKNOWN)
     : union(...object.fields.values());

@@ -3,7 +3,7 @@ import { symbolKey, type ClassRef, type Symbol } from '../symbols/program.js';
 import { isMade } from './allocation-sites.js';
 import type { InterpreterState } from './state.js';
 
-/** Instances that a class or interface type may hold: the class itself when it is concrete, else what implements it. */
+/** Returns the instances that a class or interface type may hold: the class itself if it is concrete, else its implementations. */
 export function instancesOf(state: InterpreterState, symbol: Symbol): Value {
   const key = symbolKey(symbol);
   const known = state.instances.get(key);
@@ -19,7 +19,7 @@ function findInstances(state: InterpreterState, symbol: Symbol): Value {
   const [self] = own;
   const chosen = self !== undefined && !isAbstractInEffect(state, self) ? own : all;
   const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
-  // A container injects exactly a decorated class, never a subclass.
+  // An undecorated class may also stand for its subclasses. For a decorated one, a DI container injects exactly that class.
   const others =
     chosen === own && self !== undefined && state.program.classFact(self).decorators.length === 0
       ? all.filter((ref) => ref !== self)
@@ -46,6 +46,7 @@ function isAbstractInEffect({ program }: InterpreterState, ref: ClassRef): boole
   );
 }
 
+/** Returns an instance in no transaction. `isGuess`: its class is one of several that are possible. */
 export function instanceOf(ref: ClassRef, isGuess = false): InstanceValue {
   return { kind: 'instance', ref, transaction: { kind: 'none' }, token: null, isGuess };
 }

@@ -1,3 +1,4 @@
+// Finds a handler's interceptors: Nest's `@UseInterceptors(Audit)` makes the framework call `Audit.intercept(context, next)` instead.
 import type { InterceptorMatcher } from '../../adapters/wiring.js';
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import { visitExpression, visitSteps } from '../../ir/visit.js';
@@ -14,7 +15,7 @@ interface Interceptor {
   readonly matcher: InterceptorMatcher;
 }
 
-/** Where errors go: `catchError((error) => …)`, `tap({ error: (error) => … })`. */
+/** RxJS operators and observer keys whose callback receives an error: `catchError((error) => …)`, `tap({ error: (error) => … })`. */
 const ERRORS = /^(?:catchError|error|retryWhen)$/;
 
 /** True if an interceptor uses the handler's result: `map((order) => …)`, `const order = await lastValueFrom(next.handle())`. */
@@ -39,6 +40,7 @@ export function takesResult({ program }: InterpreterState, { file, id }: Functio
   return isWaitedFor || inside.some((fact) => fact.id !== id && fact.parameters.length > 0 && !ofErrors.has(fact.id));
 }
 
+/** True if `fact` is the function `id` or is nested in it. */
 function isIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number): boolean {
   return fact.id === id || (fact.parent !== null && isIn(functions, functions[fact.parent] as FunctionFact, id));
 }
@@ -69,6 +71,7 @@ function isHandler(state: InterpreterState, file: string, { decorators }: Functi
   });
 }
 
+/** Returns the interceptors that one decorator lists. */
 function namedBy(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Interceptor[] {
   return decoratorsIn(state, file, decorator).flatMap(({ name, args }) => {
     const matcher = state.catalog.interceptor(name);
@@ -76,6 +79,7 @@ function namedBy(state: InterpreterState, file: string, decorator: DecoratorFact
   });
 }
 
+/** Returns the intercepting method of a class or instance; empty if it has none. */
 function methodIn(state: InterpreterState, value: Value, matcher: InterceptorMatcher): Interceptor[] {
   const self = value.kind === 'class' ? instanceOf(value.ref) : value;
   const method = self.kind === 'instance' ? methodOf(state, self.ref, matcher.method) : null;

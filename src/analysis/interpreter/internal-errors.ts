@@ -10,7 +10,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** Records an error, and returns the effect that stands for the function: it may write. */
+/** Records an error. Returns a stand-in for the function's effects: a `doubt` that says that it may write. */
 export function recordFailure({ failures }: InterpreterState, ref: FunctionRef, error: unknown): DoubtEffect {
   const message = (error instanceof Error ? error.message : String(error)).split('\n', 1).join('');
   failures.set(spanKey(ref.span), { ref, message });
@@ -18,7 +18,7 @@ export function recordFailure({ failures }: InterpreterState, ref: FunctionRef, 
   return { kind: 'doubt', may: 'write', isTold: false, text: name, span, line, awaited: true, gap: failureGap(ref) };
 }
 
-/** The hint for a publish that depends on a failed function. */
+/** Returns the reason and the fix to report for a publish that depends on a failed function. */
 export function failureGap({ name, file, line }: FunctionRef): Gap {
   return {
     reason: `the analysis of '${name}' (${file}:${line}) failed with an internal error`,
@@ -26,7 +26,7 @@ export function failureGap({ name, file, line }: FunctionRef): Gap {
   };
 }
 
-/** The entry of a failed function in the list of code that was not read. */
+/** Returns a failed function's entry in the report's list of code that was not analysed. */
 export function toSkippedFile({ ref: { file, name, line }, message }: Failure): SkippedFile {
   return {
     file,

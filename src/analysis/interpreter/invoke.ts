@@ -27,12 +27,16 @@ function bodyOf(state: InterpreterState, { within }: FunctionValue, body: readon
   return [{ kind: 'scope', transaction: within, ambient: 'all', body, line: lineAt(state, file, start) }];
 }
 
+/** For an interceptor's `next.handle()`, returns whether the interceptor uses the handler's result (`seen`). Undefined for other calls. */
 function interceptedOf({ isBare, preset, isUnseen }: FunctionValue): CallNode['intercepted'] {
   if (isBare !== true || preset === undefined) return undefined;
   return isUnseen === true ? 'unseen' : 'seen';
 }
 
-/** Calls a function of the project. */
+/**
+ * Calls a project function: summarizes it, adds its effects to the frame, and returns its result.
+ * `isGuess`: the callee is one of several implementations. `among`: the receiver's possible classes, and the one chosen.
+ */
 export function invoke(
   state: InterpreterState,
   frame: Frame,
@@ -45,16 +49,17 @@ export function invoke(
   const ref = functionRef(state, fn.file, fact);
   const args = alignNames(written, fact) ?? alignCallback(written, fact);
   const call = args === written.args ? written : { ...written, args };
+  // A middleware's `next(error)` does not run the next handler.
   if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
   if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));
   const special = state.special(fn.file, ref.name);
   if (special !== undefined) return { value: callModel(state, frame, { kind: 'special', special }, call), ref };
-  // The classes of a joined pool have common method names, so a call on an unknown object can seem to lead there.
+  // The generated wrappers of connection pools have common method names, so a call on an unknown object can seem to lead there.
   if (fn.file.includes('/pool/') && state.isScopeRuntime(fn.file)) return { value: UNKNOWN, ref };
   const [home, preset] = [homeOf(state, fn.file, fact), fn.preset ?? []];
   // Callbacks escape: if the callee stores them and no visible code calls them, they run as entries.
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);
-  const isOwnBus = state.model.enter(state, frame, fn, call) === true;
+  const isOwnBus = state.model.enter(state, frame, fn, call) === true; // the call publishes on the project's own bus
   const { recursions } = state;
   const summary = summarizeFunction(state, {
     value: fn,
@@ -64,11 +69,12 @@ export function invoke(
   });
   frame.reads ||= summary.reads;
   const writes = hasKind(kindsOfCall(summary.nodes), 'write');
+  // Two kinds of callback are run after the call: one beyond the callee's parameters, and one that it was never seen to call.
   const extra = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
   const lost = extra !== null || isOwnBus ? null : findLostCompletion(state, call);
   const callback = extra ?? lost;
   if (!isOwnBus && findCompletion(state, call) !== null) {
-    // A write may precede the callback on a path that was lost, or that ends at a recursive call.
+    // A write may precede the error-first callback on a path that was not followed, or that ends at a recursive call.
     if (!writes) pushLeftOut(frame, call, functionsBehind(state, fn, call));
     else if (state.recursions > recursions) pushDoubt(frame, call, 'write', ref.name);
   }
@@ -77,6 +83,7 @@ export function invoke(
   // `promisify` passes the callback, and its promise settles when that is called.
   const isPromisified = hasCallback && call.fact.waited && givenTo(fn, call.args).length < fact.parameters.length;
   const body = bodyOf(state, fn, isPromisified || lost !== null ? untilResolved(summary.nodes) : summary.nodes);
+  // No call node is needed for a callee that has no effects, or only changes entities in memory.
   const change = soleChangeIn(body);
   if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
   else if (change !== null) pushChange(frame, call.fact, { body, change });

@@ -1,3 +1,4 @@
+// Calls of JavaScript's built-ins (timers, `Promise`), and spread arguments.
 import type { CallFact } from '../../ir/facts.js';
 import { union, UNKNOWN, type Value } from '../domain/values.js';
 import type { Call } from './calls.js';
@@ -20,7 +21,7 @@ export function givenByTimer(call: Call): readonly Value[] {
   return start === undefined ? [] : call.args.slice(start);
 }
 
-/** Whether a call gives a function to a timer. */
+/** True for `setTimeout`, `setImmediate`, `setInterval` and `process.nextTick`. */
 export function isTimer(call: Call): boolean {
   return isInterval(call) || TIMERS.has(nameOf(call));
 }
@@ -37,7 +38,7 @@ function nameOf({ method, fact: { callee } }: Call): string {
 /** Placeholder arguments for spreading an unknown list. */
 const ANYTHING: readonly Value[] = [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN];
 
-/** Expands spread arguments into their items: `place(order, ...rest)`. */
+/** Expands spread arguments into their items: `place(order, ...rest)`. The spread expression is repeated, so positions still match. */
 export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'fact' | 'args'> {
   if (!fact.args.some(({ kind }) => kind === 'spread')) return { fact, args };
   const itemsAt = (arg: Value, index: number): readonly Value[] =>

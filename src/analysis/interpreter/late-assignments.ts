@@ -1,3 +1,4 @@
+// Finds the values that functions assign to a module variable or field after its initialization: `connect() { this.bus = … }`.
 import type { FileFacts, FunctionFact } from '../../ir/facts.js';
 import { apart } from '../domain/lists.js';
 import { either, mayBeStatement } from '../domain/strings.js';
@@ -9,7 +10,7 @@ import { isSetter } from './members.js';
 import { functionRef, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
-/** A variable or field that functions may assign to. */
+/** A variable or field. `target` is its source text (`bus`, `this.bus`), `key` its key in `state.assigned`, `self` the field's owner. */
 export interface Place {
   readonly file: string;
   readonly target: string;
@@ -17,7 +18,7 @@ export interface Place {
   readonly self: Value;
 }
 
-/** Combines the initial value of a variable or field with later assignments. Strings and functions are joined with the assigned values. */
+/** Joins an initial function or SQL string with the values assigned later. Other values are only marked as `varying`, if reassigned. */
 export function withLaterAssignments(state: InterpreterState, value: Value, place: Place): Value {
   const { self } = place;
   const facts = state.program.facts(place.file);
@@ -44,7 +45,7 @@ export function orBroker(state: InterpreterState, value: Value, place: Place): V
   return alternatives(assignedLater(state, place)).find((each) => transportOf(each) === 'broker') ?? value;
 }
 
-/** True if the target may be reassigned rather than only mutated: adding a task to a queue does not replace the queue. */
+/** True if the target may be reassigned. For a bus with a known allocation site (`madeAt`), mutation such as adding a task does not count. */
 export function mayBeReplaced(value: Value, facts: FileFacts, target: string): boolean {
   return value.kind !== 'external' || value.madeAt === undefined || isReplaced(facts, target);
 }

@@ -1,3 +1,4 @@
+// Resolves the `next` field of a chain of responsibility.
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { apart } from '../domain/lists.js';
@@ -17,19 +18,23 @@ const NOBODY: Value = { kind: 'string', value: '' };
 
 const followed = new WeakMap<Program, Set<string>>();
 
-/** A field of an object of a class, and the class that declares it: a base, perhaps. */
+/** A field of an instance of `ref`. `owner` is the class that declares it: `ref` or a base. */
 interface Field {
   readonly ref: ClassRef;
   readonly owner: ClassRef;
   readonly name: string;
 }
 
-/** Returns an object's successor in a chain built by `check.setNext(save).setNext(notify)`, which is more precise than the field's type. Returns `declared` if there is no chain. */
+/**
+ * Returns an object's successor in a chain built by `check.setNext(save).setNext(notify)`, which is more precise than the field's type.
+ * Returns `declared` if there is no chain.
+ */
 export function linkedValue(state: InterpreterState, { ref, owner, name }: Field, declared: Value): Value {
   const kinds = alternatives(declared).filter(
     (value): value is InstanceValue => value.kind === 'instance' && value.isGuess,
   );
   if (
+    // In a chain, the field's type has several implementations, and one of them has this field too.
     kinds.length < 2 ||
     !kinds.some((kind) => chainOf(state, kind.ref).some((each) => classKey(each) === classKey(owner)))
   )

@@ -22,7 +22,10 @@ export interface Listening {
 const LISTENS = /^(?:on|once|addListener|prependListener|prependOnceListener)$/;
 const OF_REQUEST = /(?:^|\.)(?:res|response|req|request|reply\.raw)$/;
 
-/** Notes the functions that a call adds as listeners, unless code of the project takes them. `object`: what is called, or has the method. */
+/**
+ * Records the listeners that `emitter.on('event', fn)` or `onFinished(res, fn)` adds, unless the callee is project code.
+ * `object` is the receiver, or the callee if there is none.
+ */
 export function noteListeners(
   state: InterpreterState,
   call: Call,
@@ -51,6 +54,7 @@ export function noteListeners(
     }
 }
 
+/** True if the receiver is a response: its adapter lists the events that end it (`endsWith`), such as `finish`. */
 function isResponse({ catalog }: InterpreterState, { callee }: Outcome): boolean {
   return callee.kind === 'external' && catalog.type(`${callee.module}:${callee.type}`)?.endsWith !== undefined;
 }

@@ -25,10 +25,11 @@ import { awaitedValue } from './queries.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect, labelled, runSteps } from './steps.js';
 
+/** Interprets a loop: runs the body once per round (see `roundsOver`), and adds the effects as one `loop` node. */
 export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
   const frame = step.binding === null ? outer : frameOfLoop(outer);
   const gone = step.over === null ? UNKNOWN : evaluate(state, frame, step.over);
-  if (gone === NOTHING) return;
+  if (gone === NOTHING) return; // certainly absent or empty
   if (step.over !== null) runIterators(state, frame, gone, step.over);
   // `for (const name in methods)`
   const keys = gone.kind === 'object' && assignsByKey(step.body) ? methodNames(gone) : null;
@@ -36,7 +37,7 @@ export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Ste
   state.model.loop(state, frame, over);
   const body = collect(frame, () => {
     const rounds = roundsOver(over, step.body);
-    // Each wrapper that a round makes sees only its own method.
+    // In `wrapped[name] = () => methods[name]()`, each closure must capture its own round's name, so each round gets a scope.
     const isApart = rounds.length > 1 && isPerMethod(rounds, step.body);
     for (const item of rounds) {
       const round = isApart ? withOwnScope(frame) : frame;
@@ -60,6 +61,7 @@ export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Ste
     });
 }
 
+/** Returns the frame with a nested scope for one round. At top level, closures capture `ofLoop` instead, so that is renewed too. */
 function withOwnScope(frame: Frame): Frame {
   const own = { names: new Names(), parameters: new Map(), definitions: new Map(), isBoundary: false };
   const { ofLoop } = frame.scope;
@@ -86,7 +88,7 @@ export function readAt({ scope }: Frame, over: Expression | null): { readonly re
   return read?.kind === 'await' ? { readAt: read.start } : {};
 }
 
-/** `for (;;) …` and `while (true) …` that no code in it leaves, and `while (this.isRunning) …` that goes on until somebody calls `stop()`. */
+/** True for `for (;;)`, `while (true)` or a loop that runs until `stop()` is called, if its body has no `return` or `break`. */
 function isEndless(
   state: InterpreterState,
   frame: Frame,
@@ -130,13 +132,13 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
   if (all.length > 1 && all.length <= MOST_ITEMS && (listensByName(body) || isPerMethod(all, body))) return all;
-  const items = all.filter(({ kind }) => kind !== 'unknown'); // items that the project does not supply
+  const items = all.filter(({ kind }) => kind !== 'unknown'); // drop items that the project does not supply
   const isList =
     items.length > 1 &&
     items.length <= MOST_STEPS &&
     items.every(({ kind }) => kind === 'instance' || kind === 'function');
   if (isList) return items;
-  // So many handlers, `for (const { queue, handle } of workers) …`, are more than one value can stand for.
+  // More handlers than one union can hold are split over several rounds: `for (const { queue, handle } of workers) …`.
   const isCallable =
     items.length > MOST_ALTERNATIVES &&
     items.every(({ kind }) => kind === 'instance' || kind === 'function' || kind === 'object');
@@ -147,7 +149,7 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
     : [union(...all)];
 }
 
-/** Whether a loop copies or wraps the methods of an object one by one, going over its keys or entries. */
+/** True if a loop copies or wraps an object's methods one by one: over its keys (strings marked `varies`) or its `[name, fn]` entries. */
 function isPerMethod(items: readonly Value[], body: readonly Step[]): boolean {
   if (items.every(mayVary)) return assignsByKey(body);
   const entries = items.flatMap((item) =>
@@ -182,7 +184,7 @@ const listensByName = calling(
     args[0]?.kind !== 'string',
 );
 
-/** The entity or table whose rows a value holds, or what was made of them: `rows.map((row) => ({ id: row.id }))`. */
+/** Returns the entity or table whose rows a list holds, also if they were mapped: `rows.map((row) => ({ id: row.id }))`. Else null. */
 export function rowsOf(value: Value): string | null {
   const items = value.kind === 'array' ? value.items.flatMap(alternatives) : [];
   const row = items.find((item) => item.kind === 'external' && item.type === 'Row');

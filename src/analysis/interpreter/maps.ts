@@ -1,3 +1,5 @@
+// Models a JavaScript `Map`: `keyed` holds the values under known keys, `values` those under unknown keys, `declared` the value type.
+// `OF_THE_LANGUAGE` is an unknown value that comes from a built-in rather than from project code or a package.
 import { mayBeStatement } from '../domain/strings.js';
 import {
   addItem,
@@ -17,12 +19,12 @@ import type { InterpreterState } from './state.js';
 
 export type MapValue = Extract<Value, { kind: 'map' }>;
 
-/** A map that is declared to hold these values; what is unknown is left out. */
+/** Returns an empty map whose declared value type is these values, without the unknown ones. */
 export function mapOf(values: readonly Value[]): MapValue {
   return { kind: 'map', declared: values.filter(({ kind }) => kind !== 'unknown'), values: [], keyed: new Map() };
 }
 
-/** What a map may hold under any key. */
+/** Returns the union of all values that a map may hold. It is marked as `varying`, since the map may hold others too. */
 export function held(map: MapValue): Value {
   return varying(orElse(union(...valuesIn(map)), OF_THE_LANGUAGE));
 }
@@ -42,7 +44,7 @@ export function callMap(
     case 'get':
       return name === null ? held(map) : heldUnder(map, name);
     case 'set':
-      handOver(state, [value]);
+      handOver(state, [value]); // a stored closure escapes: it may be called at any time
       put(map, name, value);
       return map;
     case 'forEach':
@@ -58,7 +60,10 @@ function nameOf(key: Value): string | null {
   return key.kind === 'string' && key.varies !== true ? `'${key.value}'` : null;
 }
 
-/** Returns the values stored under this key or an unknown one, or else the declared value type. Each key gets its own list. */
+/**
+ * Returns the values stored under this key or an unknown one, or else the declared value type. In a map of arrays, the first read
+ * of a key stores an empty array, so that `map.get(name).push(listener)` adds to that key only.
+ */
 function heldUnder(map: MapValue, name: string): Value {
   const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
   if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
@@ -77,7 +82,7 @@ function isInformative(value: Value): boolean {
   return value.kind === 'array' ? value.items.some(isInformative) : value.kind !== 'unknown';
 }
 
-/** Stores a value, ignoring plain data. Only the first `MOST_ITEMS` keys are tracked separately. */
+/** Stores the tracked alternatives of a value; `name` is null for an unknown key. Only the first `MOST_ITEMS` keys are kept apart. */
 function put(map: MapValue, name: string | null, value: Value): void {
   if (name !== null && (map.keyed.has(name) || map.keyed.size < MOST_ITEMS)) {
     const own = map.keyed.get(name) ?? [];
@@ -85,7 +90,7 @@ function put(map: MapValue, name: string | null, value: Value): void {
     for (const each of alternatives(value)) if (isTracked(each) || isList(each)) addItem(own, each);
     return;
   }
-  // With an unknown key, skip lists and items that may have been read from the known keys.
+  // A value under an unknown key shows up under every key. So skip the arrays and items that a known key already holds.
   const known = new Set(
     [...map.keyed.values()].flat().flatMap((each) => (each.kind === 'array' ? [each, ...each.items] : [each])),
   );
@@ -99,6 +104,7 @@ function put(map: MapValue, name: string | null, value: Value): void {
   }
 }
 
+/** True for a value that may lead to an effect: an SQL string, a library value, a class, an instance, a function or an object. */
 function isTracked(value: Value): boolean {
   return (
     mayBeStatement(value) ||
