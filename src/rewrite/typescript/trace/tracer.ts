@@ -45,9 +45,13 @@ import { callbackQuestion } from '../../engine/questions/calls.js';
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
 
-/** Lists what the statements of a span do, through every function of the project that they call. */
+/**
+ * Lists the steps (queries, publishes, external calls, awaits, throws) of a span, through every project function that it calls.
+ * The span is the statements that a rewrite will wrap in an outbox scope, which is one transaction. Obstacles go to `verdict`.
+ * `code.isJoined` means that the service's pool is wrapped, so that every query joins that transaction without an edit.
+ */
 export class Tracer {
-  /** A subscriber's writes to a database other than the service's. Their steps are external ones. */
+  /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
   readonly otherWrites: ts.Node[] = [];
   private steps: Step[] = [];
   private calls = 0;
@@ -58,9 +62,9 @@ export class Tracer {
   /** Cache of functions that produced no steps. */
   private readonly inert = new Set<FunctionNode>();
   private awaited: readonly ts.Node[] = [];
-  /** The nodes that were left out because their branch cannot run. Null if none may be. */
+  /** The nodes that were skipped because their branch cannot run. Null if skipping is turned off. */
   private skipped: Level[] | null = [];
-  /** Callbacks with queries or publishes that were put on a list, and the calls that did so. */
+  /** Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is refused. */
   private readonly listed = new Map<FunctionNode, ts.CallExpression>();
 
   constructor(
@@ -80,7 +84,7 @@ export class Tracer {
   trace(root: Frame, { isBounded = true } = {}): readonly Step[] {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
-    // A function that calls itself is traced once, and may pass other arguments.
+    // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without skipping.
     if (this.skipped?.flatMap(levelsOf).some(({ frame }) => frame.isRecursive) === true) {
       [this.skipped, this.steps, this.actions] = [null, [], 0];
       return this.trace(root, { isBounded });
@@ -133,7 +137,7 @@ export class Tracer {
     return functions.length > 0 && functions.every(({ asteriskToken }) => asteriskToken !== undefined);
   }
 
-  /** A call that starts work in the background is one step. It will run outside the scope, so nothing in it is an obstacle. */
+  /** Traces a call. If it starts background work, which runs outside the scope, replaces its steps with one and drops its refusals. */
   private visitStart(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
     const { reasons, questions } = this.verdict;
     const before = {
@@ -183,12 +187,13 @@ export class Tracer {
     this.steps.push({ kind: 'await', node, frame });
   }
 
+  /** Returns the call chain of a lazy query builder, such as `knex('orders').where(…)`, or null. */
   private builderOf(node: ts.Node): Chain | null {
     const chain = isInvocation(node) ? findChain(this.code, node) : null;
     return chain?.links.some(({ type }) => chain.orm.lazy?.test(type ?? '')) === true ? chain : null;
   }
 
-  /** A query in a variable runs where that is awaited. What was added to it since may have made it a write. */
+  /** Records a query builder in a variable at the `await` that runs it. Calls added since its creation may have made it a write. */
   private visitBuilder({ orm, receiver, links }: Chain, node: ts.AwaitExpression, frame: Frame): void {
     const action = links.some(({ call }) => call?.effects.write === true) ? 'write' : 'read';
     const query = { orm, action, root: receiver, enlistment: 'pool', isLazy: true } as const;
@@ -216,9 +221,10 @@ export class Tracer {
     if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, before);
   }
 
+  /** Traces an ORM call chain with its arguments and callbacks. The arguments of a transaction (`isBatch`) run inside it. */
   private visitQuery(chain: Chain, frame: Frame): void {
     const given = chain.links.flatMap(({ node }) => argumentsOf(node));
-    // The run time defers Sequelize's hook until the real commit.
+    // The generated runtime defers Sequelize's hook until the real commit.
     if (
       this.code.isJoined &&
       chain.links[0].method === 'afterCommit' &&
@@ -233,7 +239,7 @@ export class Tracer {
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
     const reported = callbackOfQuery(this.code, chain);
-    // In a function in callback style, the statements of the callback are traced by themselves.
+    // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced separately.
     if (reported !== null && frame.chain === chain.node) return;
     if (reported !== null && settlesPromise(reported, frame)) return this.visitSettling(reported, chain.node, frame);
     for (const callback of isBatch
@@ -281,6 +287,7 @@ export class Tracer {
     this.steps.push({ kind: 'external', role: 'other', node, frame });
   }
 
+  /** Traces a call of the generated outbox API, which an earlier rewrite has left. */
   private visitGenerated(name: string, node: ts.CallExpression, frame: Frame): void {
     const callback = node.arguments.find(isCallback);
     if (name === 'afterCommit' || name === 'commitSoFar') return;
@@ -297,9 +304,9 @@ export class Tracer {
       );
   }
 
-  /** Returns whether `call` is a publish that can be captured. */
+  /** Adds a publish step and returns true if `call` can be captured for the outbox. `node` is `call` or the `captureCall` around it. */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: Frame): boolean {
-    // Without the join, a wrapper's flush by a timer is traced instead of being set aside as background work.
+    // The new `Code` has no joined pool, so a wrapper's flush by a timer is traced instead of being set aside as background work.
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
       new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
     );
@@ -325,6 +332,7 @@ export class Tracer {
     for (const step of collapse(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
   }
 
+  /** Traces the body of `fn` in a new frame. `site` is the call that runs it; `kind` says how, such as `then` or `for-each`. */
   private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind, argument?: ts.Expression): void {
     if (fn.body === undefined || this.inert.has(fn)) return;
     const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
@@ -337,7 +345,7 @@ export class Tracer {
     }
     const [before, contextual] = [this.steps.length, this.contextual];
     const { isTransactional, decorator } = readDecorators(fn);
-    // A joined pool makes a savepoint of an ambient transaction without options.
+    // With a joined pool, a `@Transactional()` without options becomes a savepoint in the scope's transaction.
     const isAmbient = this.code.isJoined && isTransactional;
     const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
     const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
@@ -387,6 +395,7 @@ export class Tracer {
       .some(({ span, effects }) => effects.transaction && isWithin(span, range));
   }
 
+  /** Traces a call of library or unknown code: first the callbacks that it may run, then the call itself as an external step. */
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
     const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
     if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
@@ -412,14 +421,14 @@ export class Tracer {
       const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
       if (isAmbient || (hasWork && awaited === 'awaited')) return;
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
-      // It is judged where the list is run.
+      // `tasks.push(() => save())`: the callback is traced where the list is run.
       if (hasWork && this.code.isJoined && fillsOwnList(node, frame)) {
         this.listed.set(argument, node);
         this.contextual += 1;
         return void this.steps.splice(before);
       }
       const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
-      // What `memoize(() => read())` returns is judged where it is called.
+      // The function that `memoize(() => read())` returns is traced where it is called.
       if (
         kind === null &&
         this.code.isJoined &&
@@ -438,7 +447,7 @@ export class Tracer {
     this.collapse(before, node, frame);
   }
 
-  /** Follows an awaited call of a function that a package has wrapped. One that only reads counts as a loader. */
+  /** Follows an awaited call of a function that a package has wrapped. One that only reads is a `loader` step. False for other calls. */
   private visitWrapped(node: ts.CallExpression, { effects }: ResolvedCall, frame: Frame): boolean {
     const isAwaited = this.code.isJoined && /^(?:awaited|returned)$/.test(useOf(node).kind);
     const functions = isAwaited ? wrappedFunctionsOf(this.code, node) : [];

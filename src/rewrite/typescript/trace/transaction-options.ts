@@ -1,3 +1,4 @@
+// Inside an outbox scope, a nested transaction becomes a savepoint. `code.isJoined`: all of the service's queries join that scope.
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import type { Code } from './code.js';
@@ -5,7 +6,7 @@ import { follow } from './constants.js';
 import { functionsOf, isOmitted, parameterOf } from './function-values.js';
 import type { Frame } from './trace.js';
 
-/** Whether the arguments of a call that opens a transaction ask for something that a savepoint cannot have. */
+/** True if a call that opens a transaction has options that a savepoint cannot have: `{ isolationLevel: 'Serializable' }`. */
 export function hasTransactionOptions(
   code: Code,
   method: string,
@@ -24,6 +25,7 @@ export function hasTransactionOptions(
       );
     if (isFunctionNode(argument) || ts.isArrayLiteralExpression(argument) || isDefaultLevel(argument)) return false;
     if (code.isJoined && (isOmitted(code, written, frame) || isWork(code, written, frame))) return false;
+    // Any other argument may be options, except the first one of Prisma's `$transaction(queries)`.
     return index > 0 || !method.startsWith('$') || (given.length > 1 && !code.isJoined);
   });
 }

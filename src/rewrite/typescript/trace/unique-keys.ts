@@ -11,9 +11,10 @@ import { fileOf } from './trace.js';
 /** `unique`: a unique column or index. `natural`: a primary key that the code chooses. `generated`: no two inserts can collide. */
 export type KeyKind = 'unique' | 'natural' | 'generated' | 'unknown';
 
-/** Spares most of a service's scripts a closer look. */
+/** Matches files that may define a table. Most of a service's files do not, and need not be parsed. */
 const DEFINES = /table|index|column|constraint|entity|\.(?:define|init)\(|^model /im;
 
+/** Returns a lookup from a table's name to its keys, built once per service. The `null` argument is an unused cache key. */
 const findTables = oncePerService(({ context }, _: null) => {
   const { workspace, service } = context;
   const files = workspace
@@ -34,6 +35,7 @@ export function keyKindOf(code: Code, { step, table }: RowChange): KeyKind {
   return typeof target === 'string' ? keyKindOfTable(code, toModelKey(target)) : kind;
 }
 
+/** Maps the `file:offset` of each write in a finding to its table or entity. */
 const targetsOf = oncePerObject(
   ({ result }: Analysis) =>
     new Map(
@@ -41,7 +43,7 @@ const targetsOf = oncePerObject(
     ),
 );
 
-/** Whether a table may have a foreign key to another. Only the migration that creates it can show that it has none. */
+/** True if table `child` may have a foreign key to `parent`. Only the migration that creates `child` can show that it has none. */
 export function mayReferTo(code: Code, child: string, parent: string): boolean {
   const { isKnown, hasForeignKey, columns } = findTables(code, null)(child);
   return !isKnown || hasForeignKey || columns.some(({ name }) => name.replaceAll('_', '').includes(parent));

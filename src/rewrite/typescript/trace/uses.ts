@@ -1,3 +1,4 @@
+// Finds out what code does with a promise (awaits, returns or drops it), and whether statements always fail or exit.
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
@@ -5,7 +6,7 @@ import { findVariable, identifiersIn } from '../../../editing/scope.js';
 
 /** What the code does with the value of an expression. */
 export interface Use {
-  /** `tracked`: it is passed to `waitFor`. `value`: anything else, such as an argument. */
+  /** `tracked`: it is passed to the generated outbox's `waitFor`. `value`: anything else, such as an argument. */
   readonly kind: 'awaited' | 'tracked' | 'returned' | 'discarded' | 'value';
   /** The outermost expression that still carries the promise. */
   readonly node: ts.Node;
@@ -98,6 +99,7 @@ export function isContinuation(method: string): boolean {
   return /^(?:then|catch|finally|toPromise|promise|subscribe)$/.test(method);
 }
 
+/** True if `parent` only passes the value of `node` on: a cast, parentheses, an array, or a branch such as `ready && save()`. */
 function isTransparent(parent: ts.Node, node: ts.Node): boolean {
   if (ts.isConditionalExpression(parent)) return parent.condition !== node;
   if (ts.isBinaryExpression(parent))
@@ -116,21 +118,21 @@ function takesValue(callback: ts.Expression | undefined): boolean {
   return callback !== undefined && !(isFunctionNode(callback) && callback.parameters.length === 0);
 }
 
-/** For `promises.push(x)`: the one place where that list is consumed. */
+/** For `promises.push(x)`, returns the only later use of the list, if that is a call such as `Promise.all(promises)`. Else null. */
 function pushedInto(push: ts.CallExpression): ts.Node | null {
   const list = (push.expression as ts.PropertyAccessExpression).expression;
   const reference = onlyReference(list, push);
   return reference !== null && useOf(reference).isStarted ? reference : null;
 }
 
-/** For a promise that the callback of `loop` pushes onto a list: the use of that list after the loop. */
+/** For a promise that the callback of `loop` pushes onto a list, returns the use of that list after the loop, or null. */
 export function useOfList({ node: { parent: push } }: Use, loop: ts.Node): Use | null {
   if (!ts.isCallExpression(push) || !ts.isPropertyAccessExpression(push.expression)) return null;
   const reference = push.expression.name.text === 'push' ? onlyReference(push.expression.expression, loop) : null;
   return reference !== null && useOf(reference).isStarted ? useOf(reference) : null;
 }
 
-/** Returns the single use of a variable after a node, pushes and its length aside. */
+/** Returns the only use of a variable after a node, not counting `.push` and `.length`. Null for none, several, or one in a closure. */
 function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   const fn = enclosingFunction(after);
   if (!ts.isIdentifier(name) || fn === null) return null;
@@ -180,7 +182,7 @@ export const hasExit = oncePerObject((root: ts.Node): boolean => {
   return findIn(root, isExit) !== undefined;
 });
 
-/** Whether nothing else of a function runs after a node, `catch` blocks aside. */
+/** True if nothing else in `fn` runs after the node, not counting `catch` blocks. */
 export function isTail(node: ts.Node, fn: ts.Node): boolean {
   for (let each = node; each !== fn; each = each.parent) {
     const { parent } = each;
