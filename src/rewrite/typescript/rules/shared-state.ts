@@ -27,7 +27,7 @@ export interface SharedChanges {
 
 const MAX_DEPTH = 12;
 
-/** Searches `roots`, which will run in one transaction, and their callees. `writes` adds to the writes that the scan found; `deferred` calls run after the commit and are skipped. */
+/** Searches `roots`, which will share a transaction, and their callees. Counts `writes` as writes too; skips `deferred`, which run after it. */
 export function findSharedChanges(
   code: Code,
   roots: readonly ts.Node[],
@@ -55,10 +55,11 @@ export function findSharedChanges(
   return { releases, marks, markingCalls };
 }
 
-/** Classifies a state access after a write as a lock release or a progress mark, given the accesses before that write. */
+/** Classifies an access after a write by those before it: `busy.add(id)` … `busy.delete(id)` releases; `seen.has(id)` … `seen.add(id)` marks. */
 function roleOf({ action, state, key }: StateAccess, guarding: readonly StateAccess[]): 'release' | 'mark' | null {
   const earlier = guarding.filter((each) => each.state === state);
   if (action === 'wait') return null;
+  // Changing state that other requests `wait` on lets them continue.
   if (action !== 'test' && earlier.some((each) => each.action === 'wait')) return 'release';
   if (action === 'drop') return earlier.some((each) => each.action === 'take') ? 'release' : null;
   const isTested = key !== '' && earlier.some((each) => each.action === 'test' && each.key === key);
@@ -130,7 +131,7 @@ class EventReader {
     const all = this.visit(sitesOfFunction(this.code, fn), []);
     this.depth -= 1;
     if (all.length === 0) return all;
-    // Each call of the function has variables of its own.
+    // Accesses to the function's local variables are dropped: no other call shares those.
     const summary = condense(all.filter((event) => event.kind !== 'access' || event.access.owner !== fn));
     this.summaries.set(fn, summary);
     return summary;
@@ -153,9 +154,10 @@ function lastingEvents(events: readonly Event[]): readonly Event[] {
     const has = (...actions: readonly StateAccess['action'][]): boolean =>
       accesses.some(({ access }) => actions.includes(access.action));
     if (has('wait')) return event.access.action === 'wait' ? [event] : [];
-    // A lock that it only takes may drop an expired holder first.
+    // A last `drop` releases what the callee took. An earlier one may only remove an expired holder, so the `take` still counts.
     if (has('take') && accesses.at(-1)?.access.action === 'drop') return [];
     if (event.access.action === 'drop') return has('take') ? [] : [event];
+    // For a cache, the key is blanked, so that `roleOf` finds no progress mark.
     return has('test') && has('put', 'take') ? [{ ...event, access: { ...event.access, key: '' } }] : [event];
   });
 }

@@ -47,10 +47,11 @@ import { indexOf } from '../trace/step-index.js';
 export interface Hazards {
   /** A sentence that names the statements that can deadlock. */
   readonly deadlock: string | null;
+  /** Two inserts that would get the same timestamp: PostgreSQL's `now()` is fixed for a whole transaction. */
   readonly tiedTimes: HazardQuestion | null;
   /** A read that checks a write against concurrent ones, such as a count after an insert, and would miss uncommitted rows. */
   readonly blindCheck: HazardQuestion | null;
-  /** The read that would miss what others have committed. */
+  /** Describes a MySQL read that would use the transaction's snapshot, and so miss what others have committed since. */
   readonly staleRead: string | null;
 }
 
@@ -60,7 +61,7 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   const all = steps
     .filter(isQuery)
     .flatMap((step) => (step.action === 'read' || isWrite(step) ? (rowChangeOf(code, step) ?? []) : []));
-  // No other call can see or lock a row that this one has inserted.
+  // No other request can see or lock a row that this request has inserted.
   const changes = database === 'mongodb' ? [] : all.filter((change) => !isOnNewRow(code, change, all));
   const findPair: FindPair = (test, only) => {
     const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
@@ -83,14 +84,14 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   };
 }
 
-/** The scope options that mitigate the hazards. */
+/** The options of the scope (the generated `withOutbox` or `withInbox` block) that mitigate the hazards. */
 export interface Remedies {
   readonly isReadCommitted: boolean;
   /** Whether the scope reruns its work after a deadlock or a write conflict. */
   readonly retry: boolean;
 }
 
-/** Asks about the hazards of a span that have no remedy. */
+/** Returns the options that the scope needs, and asks the user about the hazards that no option removes. `keeps`: as in `findHazards`. */
 export function checkSharedTransaction(state: PlanState, keeps = false): Remedies {
   const { code, steps, kind, verdict } = state;
   const ask = (hazard: HazardQuestion): void => raiseHazard(verdict, handlerQuestionId(state, hazard.kind), hazard);
@@ -127,7 +128,7 @@ function mayHideConflict(step: Step): boolean {
 /** Writes for which an ORM or the database also reads rows. */
 const READS_TOO = /\.(?:save|flush|persistAndFlush|upsert\w*|\w+AndFetch\w*)\(|\bconnectOrCreate\b|\bselect\s/i;
 
-/** True if the transaction may read or lock gaps. On a joined pool, reads by hooks, validators and the ORM itself count too. */
+/** True if the transaction may read or lock gaps. On a pool passed to `joinPool`, reads by hooks, validators and the ORM itself count too. */
 function readsInTransaction(state: PlanState): boolean {
   const { code, steps, kind } = state;
   const queries = steps.filter(isQuery);
@@ -145,6 +146,7 @@ function readsInTransaction(state: PlanState): boolean {
   );
 }
 
+/** True for `while`, `do` and `for (;;)`, which may write in batches, unlike a loop over a list. */
 function isOpenLoop(node: ts.Node): boolean {
   return ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node);
 }
@@ -155,7 +157,7 @@ const RETRY =
 const SLOW_DEADLOCK =
   'PostgreSQL takes a second to notice each deadlock, and the calls hold their connections meanwhile, so many of them on the same rows slow down the whole service. Taking the rows in one order prevents that.';
 
-/** Returns the first pair of changes (possibly one change twice) that passes `test` and will newly share a transaction. */
+/** Returns the first pair of changes (possibly one twice) that passes `test` and will newly share a transaction. `second` fixes the later one. */
 type FindPair = (test: (one: RowChange, other: RowChange) => boolean, second?: RowChange) => readonly RowChange[];
 
 /** True if one request can run both steps (or one step twice), and they do not share a transaction yet. */
@@ -185,6 +187,7 @@ const isCaughtInLoop = oncePerObject((step: Step): boolean =>
   flowOf(step, true).swallowers.some((swallower) => sharesLoop(swallower, step)),
 );
 
+/** Describes two statements that lock different rows of one table, which two requests could do in opposite order. Null if none. */
 function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
   // A loop that catches the errors of its inserts expects some keys to be taken.
   const locks = (change: RowChange): boolean =>
@@ -199,12 +202,12 @@ function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
     : describeOpposedUpdates(describe(first.step.node), describe(second.step.node));
 }
 
-/** An insert waits for the commit of whoever has inserted the same key. */
+/** Like `findOpposedUpdates`, for inserts: an insert waits for the commit of any transaction that has inserted the same key. */
 function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): string | null {
   const [first, second] = findPair((one, other) => {
     if (one.kind !== 'insert' || other.kind !== 'insert' || one.table !== other.table) return false;
     const key = keyKindOf(code, one);
-    // A handler that keeps its rows after a duplicate loses them in a deadlock, so there a key in doubt counts too.
+    // A handler that `keeps` its rows after a duplicate-key error would lose them in a deadlock, so for it an unknown key counts too.
     const canCollide = key === 'unique' || (one === other && (key === 'natural' || (key === 'unknown' && keeps)));
     return canCollide && (one.criteria.length === 0 || !isSameRow(one, other));
   });
@@ -329,7 +332,7 @@ function followsFailureOf(write: QueryStep, read: QueryStep): boolean {
 const DATABASE_TIME =
   /(?<![.\w])now\(\)|\bcurrent_timestamp\b|\b(?:defaultNow|fn\.now|CreateDateColumn)\(|\btimestamps\(\w+, true/i;
 
-/** The parts of a service's schema that give a table a time from the database. Prisma's `now()` comes from its client. */
+/** Returns the schema texts, normalized, that give a table a time from the database. Prisma's `now()` comes from its client. */
 const findTimedTables = oncePerService(({ context: { workspace, service } }, _: null): readonly string[] =>
   workspace
     .files()
@@ -369,7 +372,7 @@ function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
     : toTimeQuestion(describe(first.step.node), describe(second.step.node), ordered.length > 0);
 }
 
-/** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */
+/** Describes a repeated read in the transaction, or returns null. At REPEATABLE READ, MySQL's default, all reads see the first one's snapshot. */
 function findStaleRead(steps: readonly Step[], isOpenAtStart: boolean): string | null {
   const queries = steps.filter(isQuery);
   const opening = queries.findIndex(({ action }) => action !== 'read');

@@ -5,25 +5,28 @@ import { oncePerView, type Code } from '../trace/code.js';
 import { findChain, isInvocation } from '../trace/queries.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
+/** A node that changes state outside the database, such as `lock.release()`. */
 export interface Change {
   readonly node: ts.Node;
-  /** The calls that lead to it. */
+  /** The calls that lead to `node`, outermost first. */
   readonly calls: readonly ts.Node[];
 }
 
+/** A database write, a lock release, a call named as if it records progress (`mark`), or an access to a shared set, flag or key. */
 export type Event =
   | { readonly kind: 'write' }
   | (Change & { readonly kind: 'release' | 'mark' })
   | (Change & { readonly kind: 'access'; readonly access: StateAccess });
 
 export const WRITE: Event = { kind: 'write' };
-/** A call of a callback parameter that writes for some callers of the function. */
+/** A call of a callback parameter that writes for some callers of the function. Told from `WRITE` by identity. */
 export const CALLBACK_WRITE: Event = { kind: 'write' };
 
 /** A node that has an event, or that a trace may treat as a write. The fields are listed in execution order. */
 export interface Site {
   readonly node: ts.Node;
   readonly inner: readonly Site[];
+  /** The shared state that the node waits on, as `while (this.busy) await sleep()` does. */
   readonly waits: readonly StateAccess[];
   readonly callees: readonly FunctionNode[];
   readonly event: Event | null;
@@ -31,6 +34,7 @@ export interface Site {
 
 const NONE: readonly never[] = [];
 
+/** Returns the outermost sites in `root`, in execution order. Those nested in a site, such as its arguments, are its `inner`. */
 export const sitesIn = oncePerView((code, root: ts.Node): readonly Site[] => {
   const sites: Site[] = [];
   const visit = (node: ts.Node): void => {
@@ -49,7 +53,7 @@ export const sitesIn = oncePerView((code, root: ts.Node): readonly Site[] => {
   return sites;
 });
 
-/** Returns the releases that follow a list of statements, or a function with these decorators. */
+/** Returns a release site for each `using lock = …` or `@Lock()` among `nodes`. These release when their block or function ends. */
 export function releasesAfter(nodes: readonly ts.Node[]): readonly Site[] {
   return nodes
     .filter(holdsLock)
@@ -72,7 +76,7 @@ function readCall(code: Code, node: ts.CallExpression): Pick<Site, 'callees' | '
   const callee = code.resolved(node)?.callee;
   const functions =
     callee?.kind === 'project' ? callee.functions.flatMap(({ span }) => code.functionAt(span) ?? []) : NONE;
-  // The analysis lists every callback that a function is ever given. Those given here are inner sites.
+  // For `callback()`, the analysis lists the inline callbacks of all callers. Skip them: each is an inner site of the call that passes it.
   const callees = functions.filter((fn) => !ts.isCallExpression(fn.parent));
   return { callees, event: callEventOf(code, node, callees.length < functions.length) };
 }
@@ -91,7 +95,7 @@ function accessEventOf(node: ts.Node): Event | null {
   return access === null ? null : { kind: 'access', node, calls: NONE, access };
 }
 
-/** `save().finally(release)` */
+/** True for `save().finally(release)`. */
 function passesRelease({ expression, arguments: [given] }: ts.CallExpression): boolean {
   const callee = unwrap(expression);
   return (

@@ -1,4 +1,4 @@
-/** Detects when Nest's validation would remove `eventId` from a subscriber's payload. */
+/** Detects when Nest's validation would remove `eventId`, by which the inbox recognises duplicates, from a subscriber's payload. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, walk, type FunctionNode } from '../../../editing/ast.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -30,7 +30,7 @@ export function findStrippedClass(
   const project = projectOf(context.workspace);
   const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
   const own = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
-  // A pipe that is written in a decorator applies only there.
+  // Looks for a global pipe. One in a decorator, such as `@UsePipes(…)`, applies only there, so its text is removed first.
   const isElsewhere = (other: string): boolean => {
     let text = isTestFile(other) ? '' : (project.source(other)?.text ?? '');
     for (const decorator of text === '' ? [] : pipesIn(project.source(other))) text = text.replace(decorator, '');

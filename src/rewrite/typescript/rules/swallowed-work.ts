@@ -8,11 +8,12 @@ import { ROLL_BACK_DELIVERY, swallowedText } from '../../engine/questions/subscr
 
 /**
  * A subscriber that swallows an error gets no redelivery, so its rolled-back writes would be lost.
- * Asks the user, and returns true if those writes should be committed anyway.
+ * If a query inside its `try` can fail after a write, asks the user. Returns true if the earlier writes should be committed anyway.
  */
 export function checkSwallowedWork(state: PlanState): boolean {
   const { span, steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
+  // A subscriber that records its failure, as in `catch { await markFailed() }`, is left to the rules of failure-rules.ts.
   if (findFailureRecord(state) !== undefined) return false;
   const [first = span.fn] = span.statements;
   const swallows = (node: ts.Node): node is ts.TryStatement =>
@@ -24,6 +25,7 @@ export function checkSwallowedWork(state: PlanState): boolean {
   if (clause === undefined || !isInside(clause, span.fn)) return false;
   const later = steps.filter(mayFail).find((query) => {
     const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];
+    // A write that the subscriber's own transaction already rolls back is no new loss.
     return earlier.some((each) => !isUndoneWith(state, each, query));
   });
   if (later === undefined) return false;

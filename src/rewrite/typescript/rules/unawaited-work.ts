@@ -1,4 +1,4 @@
-/** Decides whether unawaited work is deferred until after the commit, or awaited by the scope. */
+/** Decides whether unawaited work is deferred until after the commit, or wrapped in `waitFor(…)`, so that the transaction waits for it. */
 import { findEventName } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -33,7 +33,7 @@ import { findGuards } from './guarded-calls.js';
 export const WAIT = waitChoice;
 
 /**
- * Returns what `waitFor` wraps. Work that writes nothing is wrapped with its `catch`, so that an error which the handler
+ * Returns the node to wrap in `waitFor`. Work that writes nothing is wrapped with its `.catch(…)`, so that an error which the handler
  * survives today does not roll it back.
  */
 export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached): ts.Node {
@@ -44,7 +44,7 @@ export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached):
   return inner.some((step) => (isUnder(step, work) ? isWrite(step) : step.kind !== 'await')) ? work.node : node;
 }
 
-/** Asks whether the handler may wait for work, unless that only reads for its message and catches its own errors. */
+/** Asks the user whether the handler may wait for `work`. Assumes yes if the work only publishes and reads, and catches the reads' errors. */
 export function decideWait(state: PlanState, work: Detached): void {
   const { code, steps, verdict } = state;
   const call = describe(work.node);
@@ -69,7 +69,7 @@ export function decideWait(state: PlanState, work: Detached): void {
   else verdict.decide(question);
 }
 
-/** Returns the background calls that cannot be deferred past the commit, as they depend on a changing variable or a lookup. The scope must await them. */
+/** Returns the background calls that must be awaited, not deferred past the commit: they depend on a changing variable or on a cache read. */
 export function findUndeferrable(state: PlanState): readonly ts.Node[] {
   const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
   if (works.length === 0) return [];
@@ -78,7 +78,7 @@ export function findUndeferrable(state: PlanState): readonly ts.Node[] {
   return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
 }
 
-/** Turns each unawaited query that is unrelated to the event into a background step, unless the user chose to wait for it. */
+/** Returns the steps with each unawaited query unrelated to the event as a `background` step, run after the commit, unless the user chose to wait. */
 export function withBackgroundQueries(state: PlanState): readonly Step[] {
   const { code, verdict } = state;
   let { steps } = state;
@@ -99,6 +99,7 @@ export function withBackgroundQueries(state: PlanState): readonly Step[] {
   return steps;
 }
 
+/** True if `work`, such as an unawaited `audit.insert(…)`, can move after the commit: it shares no table with other queries or event names. */
 function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
   const { steps, findings } = state;
   const inner = steps.filter((step) => isUnder(step, work));
@@ -113,7 +114,7 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
   return (
     isIndependentOfEvents(work.node, findings) &&
     others.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
-    // It may be given a transaction, which has ended by then.
+    // The call may be passed a transaction, which has ended after the commit.
     !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&
     !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
     !inner.some(isPublish) &&

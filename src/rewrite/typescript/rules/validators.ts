@@ -6,7 +6,7 @@ import { findInSources, oncePerService } from '../trace/sources.js';
 import { describe, isWrite } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
-/** Sequelize and Mongoose run a model's validators during its write, and give them no transaction. */
+/** Refuses the rewrite if a written model has a validator that queries: Sequelize and Mongoose run it during the write, without the transaction. */
 export function checkValidators({ code, findings, steps, verdict }: PlanState): void {
   const writes = steps.filter(isWrite).filter(({ orm }) => orm.id === 'sequelize' || orm.id === 'mongoose');
   if (writes.length === 0) return;
@@ -40,10 +40,12 @@ function ownerOf(validator: ts.Node): string {
   return '';
 }
 
+/** Normalizes a name for comparison: `OrderSchema`, `orderModel` and `orders` become `order`; `this` and `super` become ''. */
 function toModelName(name: string): string {
   return name.toLowerCase().replace(/^(?:this|super)$|_|(?:schema|model|repository|s)$/g, '');
 }
 
+/** Returns each `validate: …` property and `schema.path(…).validate(…)` call whose function reads or writes the database. */
 export const findQueryingValidators = oncePerService((code: Code, _: null): readonly ts.Node[] => {
   const isValidator = (node: ts.Node): node is ts.PropertyAssignment | ts.CallExpression =>
     ts.isPropertyAssignment(node)

@@ -11,7 +11,7 @@ import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
 import { otherDecoratorsOf } from './scope-decorator.js';
 
-/** Whether a node can be a step, or lead to one. */
+/** True for an action: a call, `new Promise`, `throw`, `await` or `yield`. Only these can become steps of a trace, or lead to steps. */
 function isAction(node: ts.Node): boolean {
   return (
     isInvocation(node) ||
@@ -31,6 +31,7 @@ export function isNewPromise(node: ts.Node): node is ts.NewExpression {
   return ts.isNewExpression(node) && node.expression.getText().endsWith('Promise');
 }
 
+/** Returns the outermost actions below a node, skipping nested functions, classes and types. */
 export const actionsBelow = outlineOf(isAction, isDefinition);
 
 /** Returns the outermost actions in a node, or the node itself if it is an action. */
@@ -38,6 +39,7 @@ export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
   isDefinition(node) ? [] : isAction(node) ? [node] : actionsBelow(node),
 );
 
+/** Returns a call's callee and effects (`call`), its ORM query (`chain`), and the name of the outboxify function that it runs (`generated`). */
 export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
   const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
   return {
@@ -50,7 +52,7 @@ export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTe
   };
 });
 
-/** Returns the tracer's facts about a call whose direct callee is not a project function. */
+/** For a call of non-project code: `runnable` lists the arguments that it may call; `usual` is its external role, null if it stays in process. */
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);

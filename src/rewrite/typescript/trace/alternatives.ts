@@ -13,7 +13,7 @@ import { assignedTo } from '../../../editing/outline.js';
 const MAX_DEPTH = 8;
 const MAX_ALTERNATIVES = 12;
 
-/** Returns each string that an expression can be, with `*` for a part that the source does not fix. */
+/** Returns each string that an expression can be, with `*` for unknown parts: `(paid ? 'a.' : 'b.') + id` gives `a.*` and `b.*`. */
 export function toPatterns(code: Code, given: Bound | null, depth = 0): readonly string[] {
   if (given === null || depth > MAX_DEPTH) return ['*'];
   // Memoized, because repeated `topic = topic + suffix` would otherwise take exponential time.
@@ -41,6 +41,7 @@ function findPatterns(code: Code, given: Bound, depth: number): readonly string[
   return values.length > 0 ? limited(values.flatMap(of)) : [toPattern(code, { node, frame })];
 }
 
+/** Deduplicates patterns. Returns just `*` if one of them is `*`, or if there are too many. */
 function limited(patterns: readonly string[]): readonly string[] {
   const all = [...new Set(patterns.map((each) => each.replace(/\*+/g, '*')))];
   return all.includes('*') || all.length > MAX_ALTERNATIVES ? ['*'] : all;
@@ -63,7 +64,7 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
   return other === undefined ? values : [];
 }
 
-/** Like `follow`, and also through CommonJS exports, namespaces, destructuring, `Object.freeze` and a class's constants. */
+/** Resolves an expression to its definition like `follow`, and also through CommonJS, namespaces, destructuring, `freeze` and class constants. */
 export function followFurther(code: Code, given: Bound, depth = 0): Bound {
   const value = follow(code, given);
   const next = depth > MAX_DEPTH ? null : stepFrom(code, value, depth + 1);
@@ -112,6 +113,7 @@ function classConstantOf(node: ts.PropertyAccessExpression): Bound | null {
   return isFixed ? { node: member.initializer, frame: null } : null;
 }
 
+/** Returns the project file behind `require('./topics')`, or behind the `topics` of `import * as topics`. Otherwise null. */
 function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
   const source = node.getSourceFile();
   if (ts.isIdentifier(node)) {
@@ -125,6 +127,7 @@ function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
   return file === null ? null : code.project.source(file);
 }
 
+/** Returns the values assigned to `exports.<name>`, then any assigned to `module.exports`, which may replace them. */
 function exportsIn(source: ts.SourceFile, name: string): readonly ts.Expression[] {
   const own = assignmentsIn(source, [`exports.${name}`, `module.exports.${name}`]);
   return own.length === 0 ? [] : [...own, ...assignmentsIn(source, ['module.exports'])];

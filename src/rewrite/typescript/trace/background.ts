@@ -1,4 +1,4 @@
-/** Detects work that a span starts but does not await. Unless it publishes the event, it can start after the commit. */
+/** Detects work that a span (the statements moved into a transaction) starts but does not await. Unless it publishes, it can follow the commit. */
 import type { Finding, Publish, Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -22,8 +22,8 @@ export function leadsTo(node: ts.Node, effect: Write | Publish): boolean {
 }
 
 /**
- * True if a call, whose steps are `inner`, starts queries that the scope should not await: they involve a timer or a
- * remote call, or cannot be traced. A call of registered listeners also counts.
+ * True if a call with a discarded result starts queries or publishes that the transaction should not await: its steps (`inner`) include a
+ * timer or remote call, a promise is lost, or tracing it gave a refusal (`hasObstacle`). A call of registered listeners also counts.
  */
 export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[], hasObstacle: boolean): boolean {
   const { node, frame } = call;
@@ -42,7 +42,7 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[]
   );
 }
 
-/** True if the call may settle a promise that the span awaits, or shared state may mark it as started, which a rollback would falsify. */
+/** True if the call cannot be deferred: it may settle a `new Promise`, or a flag like `this.started = true` would be wrong after a rollback. */
 export function isReliedOn(call: Level): boolean {
   const { fn } = call.frame;
   const isShared = (target: ts.Expression): boolean =>
@@ -59,7 +59,7 @@ export function isIndependentOfEvents(call: ts.Node, findings: readonly Finding[
   );
 }
 
-/** Whether an earlier rewrite has deferred a call on the way to a write. */
+/** True if an earlier rewrite has put a call on the path to a write inside `afterCommit(…)`. */
 export function isDeferredAlready(code: Code, write: Write): boolean {
   const isDeferral = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && code.generatedName(node) === 'afterCommit';

@@ -1,3 +1,4 @@
+/** Decides whether two steps of a trace exclude each other. A `Level` is a node together with the call frame in which it runs. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
@@ -36,7 +37,7 @@ function excludes(one: Level, other: Level): boolean {
     (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||
     (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
   if (around.some(isInOtherBranch)) return true;
-  // An error or a jump can leave a block before its last statement.
+  // A block that ends in `return` or `throw` skips `other`, unless a `try` lets an error continue to `other`.
   const isCaught = (node: ts.Node): boolean =>
     ts.isTryStatement(node) &&
     !isInside(other.node, node.tryBlock) &&

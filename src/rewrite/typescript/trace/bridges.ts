@@ -1,3 +1,4 @@
+/** A bridge is a listener that forwards an in-process event to a broker: `@OnEvent('paid') forward(e) { this.client.emit('paid', e) }`. */
 import type { Finding, ResolvedCall } from '../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import type { ts } from '../../../core/typescript.js';
@@ -6,13 +7,14 @@ import type { Code } from './code.js';
 import { describe } from './trace.js';
 import type { Verdict } from '../../engine/verdict.js';
 
-/** Returns the listeners of an in-process event, or null unless one of them passes it on to a broker. */
+/** Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners cannot be followed. */
 export function findBridgeListeners(
   code: Code,
   findings: readonly Finding[],
   { deliveries = [], span, node }: ResolvedCall & { readonly node: ts.Node },
   verdict: Verdict,
 ): readonly FunctionNode[] | null {
+  // Where each finding's call path continues after this emit: a place inside a bridge.
   const bridged = findings.flatMap(({ publish }) =>
     publish.path.flatMap((site, index) =>
       isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
@@ -32,6 +34,7 @@ export function findBridgeListeners(
   );
   const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
   const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
+  // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the listeners.
   if (own.some(({ destination }) => destination === null || isHeardBySaga(destination)))
     verdict.refuse(
       'bridge',

@@ -1,3 +1,4 @@
+/** Detects a publish that sends a batch collected across requests, as in `this.pending.push(e)` … `send(this.pending.splice(0))`. */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
@@ -56,6 +57,7 @@ const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => {
   return names;
 });
 
+/** Returns where a frame's parameters come from: the call's arguments, or for a callback the callee, such as `list.forEach`. */
 function givenTo(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
   if (!ts.isCallExpression(site)) return [];
   return kind === 'call' ? site.arguments : [site.expression];
@@ -73,6 +75,7 @@ function isShared(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
   );
 }
 
+/** True if functions in `root`, constructors aside, both add to the variable or field named `text` and remove from it or reset it. */
 const isBuffer = oncePerPair((root: ts.Node, text: string): boolean => {
   if (!root.getText().includes(`${text}.`)) return false;
   const has = (test: (node: ts.Node) => boolean): boolean =>

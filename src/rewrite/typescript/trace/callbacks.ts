@@ -1,3 +1,4 @@
+/** Classifies how library functions, such as `then`, `map` and `pRetry`, run the callbacks that they are passed. */
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
@@ -21,14 +22,14 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
   if (method === 'catch' || method === 'finally') return 'catch';
   if (module !== null && RETRIES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
-  // Libraries have functions of these names that call back later.
+  // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call back later.
   const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
   if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
   return ITERATORS.test(method) ? 'for-each' : null;
 }
 
-/** Whether a method of a list calls its callback at once, so that `waitFor` can wrap that callback. */
+/** True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait for its promise. */
 export function isIteration(site: ts.Expression): boolean {
   return (
     (ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site))) ||
@@ -43,12 +44,12 @@ export function returnsList(site: ts.Expression): boolean {
   return isOfList || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
 }
 
-/** Functions whose promise settles when those of their callbacks have. They keep nothing between two calls. */
+/** Functions whose promise settles when those of their callbacks have. They share no queue or lock between calls. */
 const COMBINATORS =
   /^(?:bluebird:(?:each|map|mapSeries|reduce|filter|try)|p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
 
 /**
- * Classifies how an awaited library call runs its callback, whose queries join the transaction on a joined pool:
+ * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has `joinPool`:
  * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns null if the call is not awaited.
  */
 export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {

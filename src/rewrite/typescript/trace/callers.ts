@@ -13,13 +13,13 @@ import { fileOf } from './trace.js';
 /** A caller that opens a transaction and hands it to the handler, directly or through other functions. */
 export interface TransactionCaller {
   readonly fn: FunctionNode;
-  /** The call that opens the transaction (or the variable that holds it), then the call that passes it on. */
+  /** The nodes that the caller's scope must enclose: the call (or variable) that opens the transaction, then the call that passes it on. */
   readonly anchors: readonly ts.Node[];
 }
 
 const MAX_DEPTH = 3;
 
-/** Returns the callers of a handler that only ever runs in their transactions. Returns none for any other handler. */
+/** Returns a handler's callers if every one passes it a transaction, as `db.transaction((tx) => place(tx))` does. Otherwise returns []. */
 export function findTransactionCallers(code: Code, findings: HandlerFindings): readonly TransactionCaller[] {
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
@@ -29,6 +29,7 @@ export function findTransactionCallers(code: Code, findings: HandlerFindings): r
   return (fn !== null && isHandedIn ? callersOf(code, fn, 0) : null) ?? [];
 }
 
+/** Returns the callers that open the transactions passed to `fn`, tests aside. Null if `fn` has no caller, or one passes no transaction. */
 function callersOf(code: Code, fn: FunctionNode, depth: number): readonly TransactionCaller[] | null {
   const calls = [...new Set(code.callersOf(fn))].filter((call) => !isTestFile(fileOf(call)));
   const found = calls.map((call) => (depth < MAX_DEPTH ? openersOf(code, call, depth) : null));
@@ -37,6 +38,7 @@ function callersOf(code: Code, fn: FunctionNode, depth: number): readonly Transa
   return all.filter((each, at) => all.findIndex(({ anchors }) => anchors[0] === each.anchors[0]) === at);
 }
 
+/** Finds where a transaction among a call's arguments is opened: by a callback's host, in a variable, or further up through a parameter. */
 function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly TransactionCaller[] | null {
   const passed = call.arguments.flatMap(identifiersIn).flatMap((name) => findVariable(name, name.text) ?? []);
   for (const declaration of passed) {
@@ -57,6 +59,7 @@ function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly
   return through === undefined ? null : callersOf(code, through, depth + 1);
 }
 
+/** True for a call on an ORM's object (`findChain`) that opens a transaction. */
 function opensTransaction(code: Code, node: ts.Node): boolean {
   return (
     ts.isCallExpression(node) && findChain(code, node) !== null && code.resolved(node)?.effects.transaction === true

@@ -1,3 +1,4 @@
+/** Recognises a publish on a broker's client. `capture(bus, client)` and `captureCall`, from an earlier rewrite, divert it to the outbox. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, unwrap } from '../../../editing/ast.js';
 import { findBusRewriter } from '../stacks/buses.js';
@@ -31,7 +32,7 @@ function bareClient(code: Code, written: ts.Expression): ts.Expression {
   return inner === undefined ? written : bareClient(code, inner);
 }
 
-/** True for a condition such as `!this.channel` or `isConnected`. */
+/** True if a condition mentions the publish's client or its connection state, as `!this.channel` and `isConnected` do. */
 export function testsClientState({ client }: PublishStep, condition: ts.Node): boolean {
   const text = unwrap(client).getText();
   const isMatch = (node: ts.Node): boolean =>

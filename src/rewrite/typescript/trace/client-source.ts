@@ -1,4 +1,4 @@
-/** Rebuilds the expression that creates a handler's broker client, for use in a generated route file. */
+/** Rebuilds the expression that creates a handler's broker client, for a route file: the generated code that says where to resend a message. */
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
@@ -28,12 +28,13 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     return true;
   };
 
+  // Each helper below returns source text for the route file, or null. `isWhole`: the member is the client itself, not a part of its options.
   const injected = (member: ts.ParameterDeclaration | ts.PropertyDeclaration, isWhole: boolean): string | null => {
     const token = tokenOf(member);
     const owner = ts.findAncestor(member, ts.isClassLike);
     if (token === null || owner === undefined || !decoratorNames(owner).some((name) => NEST_CLASSES.test(name)))
       return null;
-    // Only a class tells the compiler what `find` returns.
+    // Inside a larger expression the type matters, and `find` has one only if the token is the member's class.
     if (!isWhole && token.getText() !== member.type?.getText()) return null;
     const [name = ''] = token.getText().split('.');
     return ts.isStringLiteralLike(token) || addImport(name, member) ? `find(${token.getText()})` : null;
@@ -95,6 +96,7 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
   return text === null ? null : { text, imports: [...imports.values()] };
 }
 
+/** Returns the replacement for a node, expanding a shorthand property: `{ url }` becomes `{ url: text }`. */
 function inPlaceOf(node: ts.Node, text: string): string {
   return ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText() ? `${node.getText()}: ${text}` : text;
 }
@@ -111,10 +113,11 @@ function isSelfContained(reference: ts.Expression, value: ts.Expression): boolea
       const { parent } = node;
       if (node.kind !== reference.kind || node.getText() !== reference.getText() || node === declaration?.name) return;
       if (isAssignment(parent) && (parent as ts.BinaryExpression).left === node) return;
+      // '' stands for any use other than a member access, such as passing the object on.
       members.add(ts.isPropertyAccessExpression(parent) && parent.expression === node ? parent.name.text : '');
     },
   );
-  // Nest's clients connect by themselves.
+  // A single member in use is the publish itself. Nest's clients may use more, because they connect by themselves.
   const isNest =
     members.has('emit') &&
     [...members].every((name) => /^(?:emit|send|connect|close|subscribeToResponseOf)$/.test(name));

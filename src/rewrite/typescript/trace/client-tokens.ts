@@ -1,3 +1,4 @@
+/** Finds which client Nest injects into a field such as `this.client`, and resolves the class hierarchies needed for that. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isAssignment, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -36,7 +37,7 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
   return tokens.length === 0 ? [null] : tokens;
 }
 
-/** Infers the most specific class of `this` from the call stack, and the `new` expression that created it, if visible. */
+/** Infers from the call stack the most specific class of `this` (`known`), and the `new` that created it (`made`), if visible. */
 function receiverOf(
   code: Code,
   owner: Class,
@@ -86,6 +87,7 @@ function sourceOf(lineage: readonly Class[], field: string): Member | null {
   return isAlways && (declared === undefined || declared === parameter) ? handedDown(lineage, parameter) : null;
 }
 
+/** Follows a base constructor's parameter through each subclass's `super(…)` to the most derived constructor. Null if one does not forward it. */
 function handedDown(lineage: readonly Class[], start: ts.ParameterDeclaration): ts.ParameterDeclaration | null {
   const below = lineage.slice(0, lineage.indexOf(start.parent.parent as Class)).reverse();
   let parameter: ts.ParameterDeclaration | null = start;

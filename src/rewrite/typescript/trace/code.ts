@@ -42,9 +42,10 @@ const functionsOf = oncePerObject((project: Project) =>
   }),
 );
 
+/** Returns one empty object per project, analysis and settings. Only its identity is used, as `Code.view`. */
 const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
 
-/** Memoizes a fact about a node or a file for all plans of a service. It must not depend on a frame, an answer or an option. */
+/** Memoizes `find` per `Code.view`, so for all rewrites planned in a service. It must not depend on a call frame, a user's answer or an option. */
 export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
   return (code, key) => {
@@ -59,7 +60,7 @@ export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (c
 export class Code {
   readonly project: Project;
 
-  /** Whether queries take part in the transaction without an edit, because the service's pool is joined. */
+  /** True if the service passes its pool to the generated `joinPool`, so that queries join the open transaction without an edit. */
   readonly isJoined: boolean;
 
   /** Cache key for `oncePerView`, shared by all instances with the same project, analysis and settings. */
@@ -71,7 +72,7 @@ export class Code {
   private readonly resolve: (node: ts.Node) => ResolvedCall | null;
   private readonly generatedFolders: readonly string[];
 
-  /** `hasScope`: whether the rewrite opens a scope. Without one, a joined pool has no effect. */
+  /** `hasScope`: whether the rewrite wraps code in `withOutbox` or `withInbox`. Without such a scope, `joinPool` has no effect. */
   constructor(
     readonly context: CodemodContext,
     hasScope = false,
@@ -105,6 +106,7 @@ export class Code {
     return new Code({ ...this.context, service }, this.isJoined, true);
   }
 
+  /** Returns the callee and the effects that the analysis recorded for a call, if any. */
   resolved(node: ts.Node): ResolvedCall | undefined {
     return this.resolve(node) ?? undefined;
   }
@@ -123,7 +125,7 @@ export class Code {
     return edges.flatMap(({ call }) => this.callAt(call.span) ?? []);
   }
 
-  /** Returns the name of the generated function that a call runs, or null. */
+  /** If a call runs a function that outboxify generated, such as `withOutbox` or `enlist`, returns that function's name. Otherwise null. */
   generatedName(node: ts.Node): string | null {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];

@@ -7,12 +7,12 @@ import { effectsOf, isCallOnLocalValue } from './outside-effects.js';
 import { isPublish, isQuery, type Frame, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
-/** Merges the inner steps of a call that neither queries nor publishes into one external step. Other calls keep theirs. */
+/** Returns a call's traced steps (`inner`), merged into one external step (a call that may leave the process) if none queries or publishes. */
 export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpression, frame: Frame): readonly Step[] {
   if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
   if (roles.length === 0 || roles.includes('background')) return inner;
-  // A value that is returned and used at once is no promise.
+  // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external steps are dropped.
   const { kind, isStarted } = useOf(node);
   const isPlainValue = (step: Step): boolean =>
     step.kind !== 'await' &&
@@ -23,6 +23,7 @@ export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpres
     step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
   const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));
   if (isValue && inner.every(isPlainValue)) return inner.filter((step) => step.kind !== 'external');
+  // The merged role is 'broker' if the call only connects or disconnects, perhaps with timers. Otherwise it is the first of the list below.
   const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
   const role = isUpkeep
     ? 'broker'

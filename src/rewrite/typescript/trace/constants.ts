@@ -1,3 +1,4 @@
+/** Constant propagation on syntax trees: resolves names and properties to the expressions that define them. */
 import { ts } from '../../../core/typescript.js';
 import { unwrap } from '../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
@@ -5,7 +6,7 @@ import type { Code } from './code.js';
 import { fileOf, type Frame } from './trace.js';
 import { topLevel } from './top-level.js';
 
-/** An expression, and the call frame that binds its parameters to arguments. */
+/** An expression, and the call frame that binds its parameters to arguments. The frame is null if no call is known. */
 export interface Bound {
   readonly node: ts.Expression;
   readonly frame: Frame | null;
@@ -13,7 +14,7 @@ export interface Bound {
 
 const MAX_DEPTH = 12;
 
-/** Returns the string that an expression evaluates to, with `*` for each part that the source does not fix. */
+/** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
 export function toPattern(code: Code, given: Bound | null, depth = 0): string {
   const value = given === null || depth > MAX_DEPTH ? null : follow(code, given);
   if (value === null) return '*';
@@ -40,6 +41,7 @@ export function follow(code: Code, { node: written, frame }: Bound, depth = 0): 
   return next === null ? { node, frame } : follow(code, next, depth + 1);
 }
 
+/** Returns the value of a property of an object literal, or of an enum member. Null if unknown, or if a later spread may override it. */
 export function propertyOf(code: Code, object: Bound, name: string, depth = 0): Bound | null {
   const { node, frame } = follow(code, object, depth);
   // `new SendMessageCommand({ … })` of the AWS SDK: read the property from its input.
@@ -57,6 +59,7 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
   return member?.initializer === undefined ? null : { node: member.initializer, frame: null };
 }
 
+/** Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise null. */
 function variableOf(code: Code, name: ts.Identifier, frame: Frame | null): Bound | null {
   const declaration = findVariable(name, name.text) ?? topLevel(code, fileOf(name), name.text);
   if (declaration === null) return null;

@@ -12,8 +12,10 @@ import type { Frame } from './trace.js';
 type Condition = { readonly test: ts.Expression } & (
   { readonly holds: boolean } | { readonly cases: readonly ts.Expression[] }
 );
+/** Null means unknown, whereas `{ value: undefined }` is known to be `undefined`, as an omitted argument is. */
 type Constant = { readonly value: string | boolean | undefined } | null;
 
+/** True if `node` cannot run in this frame, as `send()` in `if (notify) send()` when the caller passes `false` for `notify`. */
 export function isRuledOut(node: ts.Node, frame: Frame): boolean {
   if (frame.kind !== 'call') return false;
   return conditionsOf(node).some((condition) => {
@@ -33,6 +35,7 @@ function ownConditions(node: ts.Node): readonly Condition[] {
   if (ts.isIfStatement(parent) && node !== parent.expression)
     return [{ test: parent.expression, holds: node === parent.thenStatement }];
   if (!ts.isCaseClause(node)) return [];
+  // A `case` is also entered through the cases above it that fall through. If `default` is among them, any value may enter.
   const upToHere = node.parent.clauses.filter(({ pos }) => pos <= node.pos);
   const ends = ({ statements }: ts.CaseOrDefaultClause): boolean =>
     statements.some((each) => ts.isBreakStatement(each) || alwaysExits(each));
@@ -52,6 +55,7 @@ function constantOf(written: ts.Expression, frame: Frame): Constant {
     return operand && { value: !operand.value };
   }
   if (ts.isPropertyAccessChain(node)) {
+    // `options?.notify` is `undefined` if `options` is, and otherwise unknown.
     const holder = constantOf(node.expression, frame);
     return holder?.value === undefined ? holder : null;
   }

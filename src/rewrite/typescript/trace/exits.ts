@@ -1,3 +1,4 @@
+/** Finds the jumps out of a list of statements, which need care when those statements move into a callback. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -40,12 +41,12 @@ export function alwaysExits(statement: ts.Statement | undefined): boolean {
   return ts.isReturnStatement(statement) || ts.isThrowStatement(statement) || ts.isBreakOrContinueStatement(statement);
 }
 
-/** Whether an exit returns a promise that it does not await. */
+/** True if an exit may return a promise without awaiting it, as `return save(order)` does. */
 export function returnsPromise(code: Code, exit: Exit): boolean {
   return ts.isReturnStatement(exit) && exit.expression !== undefined && mayBePromise(code, exit.expression, []);
 }
 
-/** `helpers` are the functions followed so far. Inside one, a value of unknown origin may be a promise. */
+/** Guesses whether a value is a promise. `helpers` are the callees followed so far; inside one, a value of unknown origin counts. */
 function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly ts.Node[]): boolean {
   const node = unwrap(expression);
   const test = (inner: ts.Expression): boolean => mayBePromise(code, inner, helpers);
@@ -68,6 +69,7 @@ function callMayBePromise(code: Code, node: ts.CallExpression, helpers: readonly
   const text = node.expression.getText();
   if (/^(?:Promise|Bluebird)\./.test(text) || isContinuation(methodOf(node)) || findChain(code, node) !== null)
     return true;
+  // Any library call may return a promise, except those on the HTTP response or on a class or global such as `JSON`, conversions and `next`.
   if (callee?.kind !== 'project')
     return !/^(?:(?:res|response|reply|[A-Z]\w*)\.|(?:String|Number|Boolean|next)$)/.test(text);
   return callee.functions.some(({ span }) => {

@@ -1,3 +1,4 @@
+/** Guesses, from names and from how the result is used, whether a call into a library or unknown code has an effect outside the process. */
 import { inProcessPackages, setUpMethods } from '../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -22,11 +23,12 @@ const TELEMETRY =
 const MEASURING =
   /^(?:inc|dec|observe|startTimer|timing|gauge|histogram|putMetric|setAttributes?|setTags?|recordException|addBreadcrumb|capture(?:Exception|Error|Message))$/;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
+/** Methods of the role 'answer': they acknowledge a message, or complete a request. */
 const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
 const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
 
-/** Classifies a library call by its effect outside the process, such as 'timer' or 'broker'. Returns null if it has none. */
+/** Returns the call's role (see `ExternalStep`), such as 'timer' for `setTimeout` or 'other' for `axios.post`. Null if it has no outside effect. */
 export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
   const text = node.expression.getText();
   const method = methodOf(node);
@@ -35,8 +37,9 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
+  // A method of a built-in array, map or string.
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
-  // A method of a row whose model the analysis could not determine.
+  // 'database' is the analysis's placeholder module for a row whose model it could not determine.
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
@@ -44,6 +47,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
+  // `kind` is what the code does with the result; `isStarted` means that it goes to `.then`, `Promise.all` or the like.
   const { kind, isStarted } = useOf(node);
   const isUpkeep =
     BROKER_SET_UP.test(method) ||
@@ -95,7 +99,7 @@ export function isSetUp(call: ts.CallExpression): boolean {
   );
 }
 
-/** Whether a call's promise is in a race, or is awaited through a variable that has other uses too. */
+/** True if a call's promise goes to `Promise.race` or `Promise.any`, or is awaited through a variable that has other uses too. */
 function isAwaitedLater({ parent }: ts.CallExpression): boolean {
   if (ts.isArrayLiteralExpression(parent))
     return ts.isCallExpression(parent.parent) && /^Promise\.(?:race|any)$/.test(parent.parent.expression.getText());
@@ -151,7 +155,7 @@ function isAwaitedResult(call: ts.CallExpression): boolean {
   return values.length > 0 && values.every((value) => ts.isAwaitExpression(unwrap(value)));
 }
 
-/** Packages that can return what they are given, or a function around it. */
+/** Packages that can return their argument or a wrapper of it, as `promisify(send)` does, so that their results may have effects. */
 const WRAPPERS =
   /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
 const MAX_ASSIGNMENTS = 4;
@@ -183,7 +187,7 @@ export function isAssertion({ expression }: ts.CallExpression): boolean {
   return /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(expression.getText());
 }
 
-/** True for `resolve(…)` of a `new Promise` that encloses the span: it lets the handler's caller continue. */
+/** True for `resolve(…)` of a `new Promise` around the code that moves into the transaction: it lets the handler's caller continue. */
 export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: Frame): boolean {
   const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
@@ -196,12 +200,13 @@ export function isTelemetry({ expression }: ts.CallExpression): boolean {
   return TELEMETRY.test(expression.getText());
 }
 
+/** Returns the called name: `save` for both `repo.save()` and `save()`, or '' if the callee has no name. */
 export function methodOf({ expression }: ts.CallExpression): string {
   const callee = unwrap(expression);
   return ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';
 }
 
-/** `list.push(x)` anywhere; `set`, `add` and `delete` only on a variable, since a field may be a cache's client. */
+/** True for `list.push(x)` on any receiver, and for `set`, `add` and `delete` only on a variable, since a field may be a cache's client. */
 function isLocalMutation({ expression }: ts.CallExpression, method: string): boolean {
   const isOnVariable = ts.isPropertyAccessExpression(expression) && ts.isIdentifier(expression.expression);
   const isStore = /cache|redis|store|client|queue|session/i.test(expression.getText());
@@ -218,7 +223,7 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
   return !isBuiltIn.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
 }
 
-/** A call on a logger or on the console, by its receiver. */
+/** True for a call such as `this.logger.info(…)` or `console.log(…)`, judged by the names of the method and the receiver. */
 export function isLogging(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return false;
@@ -229,7 +234,7 @@ export function isLogging(call: ts.CallExpression): boolean {
   )
     return false;
   const name = loggerNameOf(callee.expression);
-  // A service that the code waits for may keep an audit log elsewhere.
+  // An awaited call such as `await logService.info(…)` may write an audit log elsewhere, so it does not count.
   return (
     /^(?:console|_?log|.*[lL]ogger)$/.test(name) ||
     (/^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name) &&

@@ -1,3 +1,4 @@
+/** Follows a query or other step up its call stack to the span (the statements moved into a transaction): who awaits, catches and reads it. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAssignment, isAsync, isInside } from '../../../editing/ast.js';
@@ -9,13 +10,14 @@ import { ancestorsOf, isInFailurePath, levelsOf, type Frame, type Level, type St
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 import { isTrackableListener, tracksItself } from './listeners.js';
 
+/** A call whose promise is dropped. `callback` is set if a callback's promise is dropped, as in `list.forEach(async …)`. */
 export interface Detached extends Level {
   readonly callback?: ts.Node;
 }
 
 /** How a step's promise, error and result propagate up the call stack to the span. */
 export interface Flow {
-  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, the callback of `forEach` or `map`, or the body of a listener. */
+  /** Unawaited calls that `waitFor` can make the transaction wait for, by wrapping the call, its `forEach` or `map` callback, or a listener's body. */
   readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
@@ -27,6 +29,7 @@ export interface Flow {
   readonly reader: Level | null;
 }
 
+/** `startsAsPromise`: true if the step returns a promise, as a query does; false if it returns or throws synchronously. */
 export function flowOf(step: Level, startsAsPromise: boolean): Flow {
   return startsAsPromise ? flowOfPromise(step) : flowOfValue(step);
 }
@@ -44,6 +47,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let hasResult = true;
   /** Whether the work has already started. `waitFor` would start a lazy query. */
   let isRunning = 'isLazy' in step && step.isLazy === false;
+  // Set when a callback pushes the promise onto a list: the use of that list, which replaces the use of the `forEach` at the next level.
   let gathered: Use | null = null;
   for (const level of levelsOf(step)) {
     const { frame } = level;
@@ -75,6 +79,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     const site = { frame: frame.parent, node: frame.site };
     if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
     const isList = frame.kind === 'map' && returnsList(frame.site);
+    // `list.map(async …)` whose promises reach no awaited `Promise.all`.
     const isLooseList = isList && isRunning && !isGathered(site);
     if (frame.kind === 'for-each' || frame.kind === 'listener' || isLooseList) {
       const callback = frame.argument ?? frame.fn;
@@ -128,6 +133,7 @@ export function isForEach(site: ts.Expression | null): boolean {
   return site !== null && ts.isCallExpression(site) && methodOf(site) === 'forEach';
 }
 
+/** The frame kinds whose function is called synchronously. The others, such as a `then` callback, always yield a promise. */
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
 
 /** Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole scope's result or error. */
@@ -136,6 +142,7 @@ function endAt(chain: ts.Node | undefined, use: Use): Use {
   return { ...use, kind: 'returned', node: chain, swallowers: use.swallowers.filter((each) => isInside(each, chain)) };
 }
 
+/** Returns a use's kind, corrected for the frame: 'value' if the use is outside the span, 'returned' if it resolves the executor's promise. */
 function kindIn(frame: Frame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';

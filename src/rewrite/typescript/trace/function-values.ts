@@ -57,7 +57,7 @@ export function calleesOf(
   return given.length < listed.length && comesFromCaller(code, expression, frame) ? given : listed;
 }
 
-/** In `outer ? work(outer) : db.transaction(work)`, the first call is not made for a caller without a transaction. */
+/** True for `work(outer)` in `outer ? work(outer) : db.transaction(work)` if the current caller omits `outer`. */
 function isSkipped(code: Code, call: ts.CallExpression, frame: Frame): boolean {
   const [outer] = call.arguments;
   const isGuard = (node: ts.Node): boolean =>
@@ -85,10 +85,11 @@ function comesFromCaller(code: Code, callee: ts.Expression, frame: Frame): boole
   if (!holder || !ts.isParameter(holder)) return false;
   for (let each: Frame | null = frame; each !== null; each = each.parent)
     if (each.fn === holder.parent) return each.kind === 'call';
-  // The parameter of a function that has returned, such as one that wraps methods.
+  // The parameter belongs to a function that has already returned, such as a decorator that wraps methods.
   return true;
 }
 
+/** False only for an inline callback written in a function that is not on the call stack, which therefore belongs to another caller. */
 function isGivenOnTheWay(fn: FunctionNode, frame: Frame): boolean {
   if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
   if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;

@@ -1,3 +1,4 @@
+/** Lets rewritten code import from the folder that outboxify generates in a service. The entry file is that folder's `index`. */
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -29,7 +30,7 @@ export function entryEdits(workspace: Workspace, service: ServiceConfig, wanted:
   );
 }
 
-/** Adds the support files and exports that the explicit form needs, which its first rewrite in a service creates. */
+/** Adds the files and exports, such as `store`, that the explicit form (events stored by a direct call) needs at its first use in a service. */
 export function withExplicitCode(
   result: CodemodResult,
   { workspace, service, tables }: CodemodContext,

@@ -17,7 +17,7 @@ const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
 /**
  * Infers a query from a call on a receiver of unknown type, such as a model that a package loads, if the method name
- * belongs to the service's ORM. The user confirms the guess. `enlist` leaves any other object unchanged.
+ * belongs to the service's ORM. The user confirms the guess. `enlist(model)`, which joins it to the transaction, leaves other objects unchanged.
  */
 export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
@@ -37,10 +37,10 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const isWrite = resolved.effects.write;
   const { kind, isStarted } = useOf(node);
   if (!isWrite && !isEnlisted && kind !== 'awaited' && kind !== 'returned' && !isStarted) return null;
-  // A write with a transaction of its own would stay outside the scope's.
+  // A write that is passed its own transaction would stay outside the one that the rewrite opens.
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;
-  // A joined pool takes the statement into the scope's transaction, whether or not the object is known to be a row.
+  // A pool passed to `joinPool` takes the statement into the transaction, whether or not the object is known to be a row.
   const changesRow = CHANGES.test(methodOf(node)) && (code.isJoined || isRow(code, root));
   const step = {
     kind: 'query',
@@ -51,11 +51,12 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
     isLazy: false,
   } as const;
   if (isEnlisted) return { ...step, enlistment: 'present' };
+  // The receiver still needs `enlist`. 'no' is the user's answer that it is not a model.
   if (!isPath(root) || verdict.answerTo(idOf(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
 }
 
-/** Whether a call is `sql.file` of the service's only Postgres.js client, which is then the one below its ORM. */
+/** True for `sql.file(…)` on the service's only Postgres.js client, which must then be the joined client that its ORM uses. */
 function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   const callee = code.resolved(node)?.callee;
   if (!code.isJoined || callee?.kind !== 'external' || callee.module !== 'postgres' || methodOf(node) !== 'file')
@@ -64,6 +65,7 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   return clients.length === 1 && sourcesWith(code, ORM_ON_SQL).length > 0;
 }
 
+/** Asks the user whether the receiver of an inferred query is a model, unless it is known to be a row. */
 export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: QueryStep): void {
   if (isRow(code, root)) return;
   verdict.decide({

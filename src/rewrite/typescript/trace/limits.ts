@@ -1,11 +1,11 @@
-/** Limits on the work for one span. Only work that no cache can skip is counted, so the order of findings does not matter. */
+/** Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings does not matter. */
 import { oncePerObject } from '../../../core/memo.js';
 import { refuse } from '../../engine/refusal.js';
 import { describe, type Frame } from './trace.js';
 
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
-/** Pairs of steps whose order is worked out. */
+/** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
 
 const workOf = oncePerObject((_root: Frame) => ({ comparisons: 0 }));

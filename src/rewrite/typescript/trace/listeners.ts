@@ -1,3 +1,4 @@
+/** Decides whether a transaction can wait for the listeners of an in-process event, such as Nest's `@OnEvent` methods. */
 import { ts } from '../../../core/typescript.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
@@ -11,7 +12,7 @@ export function isEmit(code: Code, node: ts.Node): node is ts.CallExpression {
   return isOfEventEmitter2(code, node, 'emit') && ts.isExpressionStatement(node.parent);
 }
 
-/** Returns the frame kind for the listeners of an emit call, by whether their promises reach that call or can be made to. */
+/** Returns 'call' if the listeners' promises reach the emit call or can be made to, 'awaited-listener' if it also awaits them, else 'listener'. */
 export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
   if (isEmit(code, node)) return 'call';
   if (!isOfEventEmitter2(code, node, 'emitAsync')) return 'listener';
@@ -19,7 +20,7 @@ export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
 }
 
 /**
- * Returns the option of `@OnEvent(name, { async: true })`, for a listener that the scope waits for. EventEmitter2 starts it in the
+ * Returns the `async: true` of `@OnEvent(name, { async: true })` on the frame's listener, or null. EventEmitter2 starts such a listener in the
  * next turn of the event loop, and with `promisify` gives its promise to `emitAsync`.
  */
 export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | null {
@@ -49,7 +50,7 @@ function isOfEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
   return callee?.kind === 'external' && /^(?:eventemitter2|@nestjs\/event-emitter)$/.test(callee.module);
 }
 
-/** True if the level's listener can pass its own promise to `waitFor`. The emitter would drop that promise. */
+/** True if the level's listener can pass its own promise, which the emitter would drop, to `waitFor`, so that the transaction waits for it. */
 export function isTrackableListener(level: Level): boolean {
   const { kind, fn } = level.frame;
   return (
@@ -61,7 +62,7 @@ export function isTrackableListener(level: Level): boolean {
   );
 }
 
-/** Whether all of a function's work is in `waitFor`. */
+/** True if a function's body is just `waitFor(…)` or `{ return waitFor(…) }`, as an earlier rewrite leaves it. */
 export function tracksItself({ body }: FunctionNode): boolean {
   return /^(?:\{\s*(?:\/\/.*\s*)*return )?waitFor\(/.test(body?.getText() ?? '');
 }

@@ -5,7 +5,7 @@ import { methodOf } from './external-calls.js';
 import { endsOf } from './origins.js';
 import { rangeOf } from './trace.js';
 
-/** Whether a call is made on a package's loader, cache or batch that was given a function with queries. */
+/** True for a call on a library's loader, cache or batcher that runs the project's queries, as `users.load(id)` of `new DataLoader(findUsers)`. */
 export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
@@ -14,6 +14,7 @@ export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
   if (/^load(?:Many)?$/.test(method) && code.project.dependency(service.root, 'dataloader') !== null) return true;
   if (/^(?:clear\w*|prime|del(?:ete)?|set|has|on)$/.test(method)) return false;
   const object = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
+  // From the receiver to the call that created it, then to the functions among that call's arguments and options.
   return endsOf(code, object)
     .filter(ts.isCallOrNewExpression)
     .filter(keepsCallback)

@@ -1,4 +1,4 @@
-/** Finds the reads outside the database that decide whether an external call runs, or which keys it clears. */
+/** Finds lookups: reads outside the database that decide if an external call runs or which keys it clears, as in `if (await cache.has(k)) …`. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isInside, isStatementList, callsIn } from '../../../editing/ast.js';
 import { assignedTo } from '../../../editing/outline.js';
@@ -23,6 +23,7 @@ function wordsOf(call: ts.CallExpression): string {
     .toLowerCase();
 }
 
+/** Returns a step's call and, if that is a project helper, the external calls that the helper makes (`parts`). */
 function callsOf({ node, parts = [] }: ExternalStep): readonly ts.CallExpression[] {
   return [node, ...parts].filter(ts.isCallExpression);
 }
@@ -46,7 +47,7 @@ function isRead(code: Code, step: ExternalStep): boolean {
   return step.role === 'other' && (reads(step.node) || step.parts?.every(reads) === true);
 }
 
-/** True if `call` reads an in-memory cache. Such reads are synchronous, so the trace has no steps for them. */
+/** True if `call` reads a cache in memory, or an object that `step` also uses. Such reads are synchronous, so the trace has no steps for them. */
 function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): boolean {
   const receiverOf = ({ expression }: ts.CallExpression): string | null =>
     ts.isPropertyAccessExpression(expression) ? expression.expression.getText() : null;
@@ -104,7 +105,7 @@ function conditionOf(node: ts.Node): ts.Node | undefined {
   return isLoop || ts.isIfStatement(node) || ts.isSwitchStatement(node) ? node.expression : undefined;
 }
 
-/** Adds the values that the local variables in some expressions are given, and the conditions under which they get them. */
+/** Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments. */
 function withSources(start: readonly ts.Node[], { frame }: Level): ReadonlySet<ts.Node> {
   const found = new Set(start);
   const seen = new Set<ts.Node>();

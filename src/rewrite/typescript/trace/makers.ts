@@ -1,4 +1,4 @@
-/** Traces an object back to the expressions that create it. */
+/** Traces an object back to its makers, the expressions that create it: from `this.queue` to `new Queue('mail')`. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../editing/scope.js';
@@ -53,12 +53,14 @@ export function baseCallOf(
   return callee === undefined ? null : { callee: callee.expression, first: args[0] };
 }
 
+/** A node that a value may come from. `undefined` stands for an unknown source, and stops the search. */
 type Step = ts.Node | undefined;
 
 function isValue(node: Step): node is ts.Expression {
   return node !== undefined && ts.isExpression(node);
 }
 
+/** Returns the immediate sources of a value, such as the branches of `?:` or what a call returns. Empty if there are none to follow. */
 function stepsFrom(code: Code, node: ts.Expression): readonly Step[] {
   if (ts.isAwaitExpression(node)) return [node.expression];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
@@ -89,6 +91,7 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   const declared = family.flatMap(membersOf).filter(({ name }) => name.getText() === field.name.text);
   if (declared.some((each) => decoratorsOf(each).length > 0)) return [];
   const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Step[] => {
+    // `other.queue = …` may or may not assign this field.
     if (!left.getText().startsWith('this.')) return [undefined];
     return family.some((each) => each === ts.findAncestor(left, ts.isClassLike)) ? [right] : [];
   });

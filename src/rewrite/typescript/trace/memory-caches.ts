@@ -18,6 +18,7 @@ export const clearedBy = oncePerObject((node: ts.Node): string | null => {
       : ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText())
         ? node.left.getText()
         : undefined;
+  // For `this.cache[id]`, `holder` is `this.cache` and `name` is `this`.
   const [, holder, name] = /^(([\w$]+)[\w$#.?]*)(?:\[|$)/.exec(target ?? '') ?? [];
   if (holder === undefined || name === undefined) return null;
   const variable = findVariable(node, name);
@@ -25,7 +26,7 @@ export const clearedBy = oncePerObject((node: ts.Node): string | null => {
   return isShared ? holder : null;
 });
 
-/** Returns the functions that fill the object that `eviction` clears, and read the database without writing. Any such function makes it a row cache. */
+/** Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any exist, it caches rows. */
 export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
   const holder = clearedBy(eviction) ?? '';
   const fills = (node: ts.Node): boolean =>
@@ -49,7 +50,7 @@ export const findFillers = oncePerView((code, eviction: ts.Node): readonly Funct
   return found;
 });
 
-/** True if what a node clears is looked up by its keys, or is named as a cache. */
+/** True if the object that `eviction` clears is read by key, as in `users.get(id)`, or is named like a cache. */
 export const looksLikeCache = oncePerObject((eviction: ts.Node): boolean => {
   const holder = clearedBy(eviction) ?? '';
   const isLookup = (node: ts.Node): boolean =>

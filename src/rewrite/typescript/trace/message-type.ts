@@ -20,6 +20,7 @@ export function findMessageType(
   return pattern === undefined || second !== undefined || ts.isArrayLiteralExpression(pattern) ? null : destination;
 }
 
+/** Returns the `x` of `@EventPattern(x)` or `@RabbitSubscribe({ routingKey: x })`. */
 function patternOf(decorator: ts.Expression): ts.Node | undefined {
   if (!ts.isCallExpression(decorator)) return undefined;
   const name = decorator.expression.getText();

@@ -7,7 +7,7 @@ import type { Code } from './code.js';
 import { isQuery, rangeOf, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
-/** Returns the kind of effect that the analysis found in a call but the traced steps lack, or null. */
+/** Cross-checks the tracer: returns the kind of effect that the scan found in a library call but its traced `steps` lack, or null. */
 export function findMissedEffect(
   code: Code,
   findings: readonly Finding[],
@@ -21,7 +21,7 @@ export function findMissedEffect(
   if (node.expression.getText() === 'Boolean') return null;
   // The calls in a traced callback were checked already.
   if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return null;
-  // On a joined pool a read joins the transaction anyway, and the user is asked about the external call that makes it.
+  // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that makes it.
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
   const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';

@@ -1,3 +1,4 @@
+/** Tells an ORM's models from their rows. An `end` is an expression that a value resolves to after following its variables (`endsOf`). */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -16,6 +17,7 @@ export function isModel(code: Code, value: ts.Node, depth = 0): boolean {
   return ends.length > 0 && ends.every((end) => isDefinition(code, end, depth + 1));
 }
 
+/** True for an expression that defines or imports a model or a connection, such as `sequelize.define(…)` or an `@InjectModel` field. */
 function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
   if (ts.isClassLike(end)) return true;
   if (ts.isNewExpression(end)) return end.expression.getText().endsWith('Sequelize');
@@ -31,7 +33,7 @@ function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
   let base = end;
   while (ts.isPropertyAccessExpression(base)) base = base.expression;
   if (!ts.isIdentifier(base)) return false;
-  // What a module imports exists before any request has loaded a row.
+  // An import or a top-level variable exists before any request has loaded a row, so it is no row.
   const variable = findVariable(base, base.text);
   if (variable === null || enclosingFunction(variable) === null) return true;
   return (

@@ -1,3 +1,4 @@
+/** Finds where moving code into a callback would lose a TypeScript narrowing, as after `if (!order.user) return`. A path is `order.user`. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, isReference } from '../../../editing/scope.js';
@@ -8,8 +9,8 @@ import type { StatementSpan } from './span.js';
 import { fileOf } from './trace.js';
 
 /**
- * Returns the nodes that have to be in the callback with a span, because TypeScript keeps no narrowing across the edge
- * of a callback: guards and assignments before the span that it relies on, and later code that relies on its own.
+ * Returns the nodes that must move into the callback along with the span's statements, because TypeScript keeps no narrowing across the edge
+ * of a callback: earlier guards and assignments that the span relies on, and later code that relies on the span's narrowings.
  */
 export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
   return checksNull(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
@@ -52,7 +53,7 @@ function narrowingsBefore(
   );
 }
 
-/** A variable of the span is returned from the callback with its narrowed type, but its properties are not. */
+/** Returns the later uses of paths that the span narrows. Its own variables are returned with their narrowed types, but their properties are not. */
 function usesAfter({ list, statements }: StatementSpan): readonly ts.Node[] {
   const later = list.statements.filter(({ pos }) => pos >= (statements.at(-1) ?? list).end);
   const declared = statements.flatMap(declaredNames);
@@ -119,7 +120,7 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
   return narrows ? narrowedPaths(node.left) : [];
 }
 
-/** True unless the nearest tsconfig.json turns the checks off, or neither turns them on nor extends another file. */
+/** True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file. */
 function checksNull({ context: { workspace } }: Code, file: string): boolean {
   const [text = ''] = directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? []);
   if (/^\s*"strictNullChecks"\s*:\s*false/m.test(text)) return false;

@@ -6,13 +6,14 @@ import { bare, endsOf, keyOf } from './origins.js';
 import { textOf, type RowChange } from './row-changes.js';
 import type { Frame } from './trace.js';
 
-/** True if `change` updates the row returned by one of the inserts in `changes`. */
+/** True if `change` updates a row that one of `changes` inserted: `const row = await repo.create(…); await repo.update(row.id, …)`. */
 export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowChange[]): boolean {
-  // The parameters of SQL do not tell which column they are compared with.
+  // SQL's parameters do not say which column they are compared with, so only a plain `WHERE id = ?` is accepted.
   const isByOtherColumn = /\bWHERE\s+(?!\W?id\W?\s*=\s*(?:\?|\$\d+)\s*(?:['"`]|$))/i.test(
     textOf(code, change.step.node),
   );
   if (change.kind !== 'update' || isByOtherColumn) return false;
+  // An insert that tolerates a duplicate key (`isKeyed`) may return an existing row.
   const inserts = changes.filter(({ kind, isKeyed, table }) => kind === 'insert' && !isKeyed && table === change.table);
   if (inserts.length === 0) return false;
   const isInserted = (node: ts.Node): boolean => inserts.some(({ step }) => step.node === bare(node));

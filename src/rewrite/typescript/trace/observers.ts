@@ -1,4 +1,4 @@
-/** The callbacks passed to `subscribe` on the observable that a publish returns. */
+/** Inspects the callbacks in `client.emit(…).subscribe({ next, error })`. An executor is the callback of `new Promise`. */
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -8,6 +8,7 @@ import { isTail } from './uses.js';
 
 type Observer = Readonly<Record<'next' | 'error' | 'complete', ts.Node | undefined>>;
 
+/** Returns the callbacks of a `subscribe` call, passed by position or in an object. Null if that object has other members. */
 export function observerOf({ arguments: [first, error, complete] }: ts.CallExpression): Observer | null {
   if (first === undefined || !ts.isObjectLiteralExpression(first)) return { next: first, error, complete };
   if (first.properties.some(({ name }) => !/^(?:next|error|complete)$/.test(name?.getText() ?? ''))) return null;
@@ -18,7 +19,7 @@ export function observerOf({ arguments: [first, error, complete] }: ts.CallExpre
   return { next: callback('next'), error: callback('error'), complete: callback('complete') };
 }
 
-/** Whether a callback does nothing but log, and settle the promise of an executor. */
+/** True if a callback does nothing but log, record telemetry, or call the `resolve` or `reject` of the frame's executor. */
 export function onlyReports(callback: ts.Node, at: Frame): boolean {
   if (!isFunctionNode(callback))
     return isNothing(callback) || settlerOf(callback, at) !== null || /^console\.\w+$/.test(callback.getText());
@@ -43,7 +44,7 @@ export function onlyReports(callback: ts.Node, at: Frame): boolean {
   return reports(callback.body);
 }
 
-/** True if the continuation does not settle the enclosing `new Promise`, or does so in a form that `flowOf` recognises. */
+/** True if a `.then(…)` or `.subscribe(…)` does not settle the enclosing `new Promise`, or does so last, in a form that `flowOf` can follow. */
 export function isFollowed(continuation: ts.CallExpression, at: Frame): boolean {
   const names = identifiersIn(continuation).map((name) => settlerOf(name, at));
   if (names.every((name) => name === null)) return true;

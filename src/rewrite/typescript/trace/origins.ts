@@ -1,3 +1,4 @@
+/** Resolves an expression to the places in the source that its value may come from, regardless of the call stack. */
 import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
@@ -13,7 +14,7 @@ const MAX_DEPTH = 8;
 const MAX_VALUES = 300;
 
 /**
- * Returns what a name or a property may stand for, one step away: expressions, functions and classes. Unlike `follow`, it also
+ * Returns the expressions, functions and classes directly assigned to a name or a property. Unlike `follow` in constants.ts, it also
  * takes variables that are assigned later, fields and CommonJS exports. It returns nothing for a parameter.
  */
 export function valuesOf(code: Code, node: ts.Node, depth = 0): readonly ts.Node[] {
@@ -48,7 +49,7 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
     });
 }
 
-/** Resolves names and properties transitively, and returns the nodes that cannot be resolved further. */
+/** Applies `valuesOf` until nothing resolves further: after `const a = new Pool(); const b = a`, `b` gives `new Pool()`. */
 export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
   return getOrMake(knownValues(code, given), depth, () => {
@@ -58,6 +59,7 @@ export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[
   });
 }
 
+/** Per node, the cached results of `endsOf` (keyed by depth) and of `propertiesOf` (keyed by `depth.name`). */
 const knownValues = oncePerView((_code, _node: ts.Node) => new Map<number | string, readonly ts.Node[]>());
 
 /** Deduplicates a long list. Repeated lines like `filter = { ...filter, id }` multiply the paths to one value. */
@@ -65,7 +67,7 @@ function dedupeIfLong(values: readonly ts.Node[]): readonly ts.Node[] {
   return values.length > MAX_VALUES ? [...new Set(values)] : values;
 }
 
-/** Returns an expression without its casts, parentheses, `await` and `joinPool`. */
+/** Returns an expression without its casts, parentheses, `await` and `joinPool(…)`, a generated wrapper that returns its argument. */
 export function bare(node: ts.Node): ts.Node {
   const inner = ts.isExpression(node) ? unwrap(node) : node;
   const [joined] = ts.isCallExpression(inner) && inner.expression.getText() === 'joinPool' ? inner.arguments : [];
@@ -102,7 +104,7 @@ export const originOf = oncePerView((code, start: ts.Node): Origin => {
   return { nodes, isComplete };
 });
 
-/** Returns the nodes of one value, and the values that it names. Most origins share their large parts, such as a model's class. */
+/** Returns one expression's nodes, and the values that its names refer to. Memoized, as most origins share large parts, such as a model's class. */
 const readValue = oncePerView((code, value: ts.Node) => {
   const nodes = new Set<ts.Node>();
   const values = new Set<ts.Node>();

@@ -6,7 +6,7 @@ import { findInSources } from './sources.js';
 import { fileOf } from './trace.js';
 import { findDecoratorOptions } from './scope-decorator.js';
 
-/** Returns the calls of `withOutbox` and `withInbox` in a service's own code, and the bodies under `@WithOutbox`. */
+/** Returns the scopes (transaction blocks) already in a service's code: calls of `withOutbox` and `withInbox`, and bodies under `@WithOutbox`. */
 export function findScopes(code: Code): readonly ts.Node[] {
   const { service, services } = code.context;
   const calls = findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter((call) =>

@@ -1,4 +1,4 @@
-/** Classifies an external call by the package that it resolves to. */
+/** Classifies a call that may leave the process by its package and method, as a payment, an HTTP request, a cache read and so on. */
 import { outsideClients, type OutsideEffect } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../editing/ast.js';
@@ -29,6 +29,7 @@ const BY_WEIGHT: readonly Effect[] = [
 ];
 const MAX_DEPTH = 4;
 
+/** Returns the effect of a step's call or, for a project helper, of each external call that the helper makes (`parts`). */
 export function effectsOf(code: Code, { node, parts = [node] }: ExternalStep): readonly Effect[] {
   return parts.map((part) => effectOfCall(code, part));
 }
@@ -56,7 +57,7 @@ export function startsWork(code: Code, step: ExternalStep): boolean {
 export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
   if (!ts.isCallExpression(node)) return 'unknown';
   const own = findPackage(code, node) ?? '';
-  // All clients of AWS share these types, so the command tells the service.
+  // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service: `send(new PutObjectCommand(…))`.
   const module = own.startsWith('@smithy/') ? (findPackage(code, node.arguments[0] ?? node) ?? own) : own;
   const names = namesOf(code, node, module);
   const client = outsideClients.find(({ packages }) => packages.test(module));
@@ -95,6 +96,7 @@ function namesOf(code: Code, call: ts.CallExpression, module: string): readonly 
   return [/\bmessages\s*\.create$/.test(call.expression.getText()) ? 'messages.create' : method];
 }
 
+/** True for a literal of request options that has no `method`, or `method: 'GET'`, and that nothing may override. */
 function isGetOptions(options: ts.Node): boolean {
   return (
     ts.isObjectLiteralExpression(options) &&

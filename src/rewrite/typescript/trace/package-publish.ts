@@ -1,3 +1,4 @@
+/** Publishes that have no broker-specific support. `capture(callBus(…), client)` stores the call's arguments, and the relay repeats the call. */
 import type { Finding } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -9,7 +10,7 @@ import { follow } from './constants.js';
 import { findEntry, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
 import { rangeOf, type PublishStep } from './trace.js';
 
-/** Returns the step of a call that the relay has to repeat, or null for any other call. */
+/** Returns the publish step for a call that the relay (which sends the outbox's rows) has to repeat, or null for any other call. */
 export function findPackagePublish(
   code: Code,
   findings: readonly Finding[],
@@ -27,13 +28,13 @@ export function findPackagePublish(
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
   const isCaptured = code.generatedName(unwrap(client)) === 'capture';
   const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
-  // A method that is bound or promisified has no client at its call.
+  // A bound or promisified method, as in `const send = promisify(…); send(event)`, has no client at its call.
   const isBound = ({ publish }: Finding): boolean =>
     ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
   if (findings.some(isSameCallee)) return step;
-  // A call that an earlier rewrite has captured needs its route in every scope that reaches it.
+  // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs its route.
   const isRepeated = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
-  // So does one that the rewrite of another handler will capture.
+  // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
   const all = findings.length === 0 ? [] : code.context.analysis.result.findings;
   const known = repeatedClientOf(code, call, frame);
   if (known !== undefined && (isRepeated || all.some(({ publish }) => isSameSpan(publish.span, rangeOf(call)))))

@@ -12,7 +12,7 @@ import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
 /** Per frame, maps a promise argument to the wrapper call that awaits it. */
 const wrappersIn = oncePerObject((_: Frame) => new Map<ts.Node, ts.CallExpression>());
 
-/** If this `await` always waits for an argument already traced in the caller, records the wrapper and returns true. */
+/** For an `await promise` in the wrapper: if it always runs, and the caller passes a query for `promise`, records the wrapper and returns true. */
 export function followArgument(code: Code, node: ts.AwaitExpression, frame: Frame): boolean {
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
@@ -34,7 +34,7 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Fram
   return isTraced && isOnEveryPath;
 }
 
-/** Like `useOf`, but follows the promise through wrappers recorded by `followArgument`. */
+/** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */
 export function useIn({ frame, node }: Level): Use {
   const use = useOf(node);
   const wrapper = use.kind === 'value' ? wrappersIn(frame).get(use.node) : undefined;

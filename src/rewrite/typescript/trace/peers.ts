@@ -1,10 +1,11 @@
+/** Finds the other services of a monorepo that run this service's code, because they import it. */
 import type { ServiceConfig } from '../../../core/config.js';
 import { serviceOf } from '../../../workspace/services.js';
 import type { Code } from './code.js';
 import { oncePerService, sourcesOf } from './sources.js';
 import { isInFolder } from '../../../workspace/paths.js';
 
-/** Returns the other services with the same ORM. */
+/** Returns a `Code` for each other service with the same ORM and a different outbox folder. */
 export function peersOf(code: Code): readonly Code[] {
   const { service, services } = code.context;
   return services
@@ -12,13 +13,14 @@ export function peersOf(code: Code): readonly Code[] {
     .map((peer) => code.withLibraries(peer));
 }
 
+/** True if the service of `code` imports a file of the given service, directly or indirectly. */
 export function loads(code: Code, { root }: ServiceConfig): boolean {
   return sourcesOf(code.withLibraries()).some(
     ({ file }) => isInFolder(file, root) && serviceOf(code.context.services, file)?.root === root,
   );
 }
 
-/** Returns the services that import this one. */
+/** Returns the peers that import this service. */
 export const findImportingServices = oncePerService((code, _: null) =>
   peersOf(code).filter((peer) => loads(peer, code.context.service)),
 );

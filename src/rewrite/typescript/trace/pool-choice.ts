@@ -1,3 +1,4 @@
+/** Chooses the connection pool to wrap in `joinPool(…)`, which makes a pool's queries join the outbox's transaction. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../editing/ast.js';
 import { isInFolder } from '../../../workspace/paths.js';
@@ -17,15 +18,16 @@ export interface PoolChoice {
   /** Empty if the choice is ambiguous. */
   readonly chosen: readonly PoolInstance[];
   readonly others: readonly PoolInstance[];
-  /** Whether the chosen ones are a single pool in each process. */
+  /** True if the `chosen` creation sites yield just one pool in each process. */
   readonly isSingle: boolean;
-  /** Whether the service's writes or models are seen to use it. Otherwise it was chosen by its name or place. */
+  /** True if the service's writes or models are seen to use a chosen pool. Otherwise it was chosen by its name or location. */
   readonly isProven: boolean;
   /** Whether another pool also looks like the main one, so that the migration may create the outbox there. */
   readonly hasRival: boolean;
 }
 
 const REPLICA = /\b(?:replicas?|slaves?|read(?:er|only)?(?! write)|ro|follower)\b/;
+/** Words in the name of a secondary pool. `USUAL` matches the names of a main pool. */
 const SIDE =
   /\b(?:analytics?|reports?|reporting|warehouse|metrics|logs?|locks?|health|sessions?|legacy|external|test)\b/;
 const USUAL =
@@ -53,6 +55,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     first !== undefined && rest.every((each) => isSamePool(code, first, each) || isAlike(first, each));
   const written = isOneGroup(all) ? all : findWritten(code, all);
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
+  // Applied in order until one pool remains. A preference that no candidate meets is skipped.
   const preferences: readonly ((each: PoolInstance) => boolean)[] = [
     (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
     (each) => each.lifetime !== 'call' && !namesReplica(each.name) && !isRoutedReplica(code, each),
@@ -82,7 +85,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
   return { chosen, others, hasRival, isSingle, isProven: chosen.some(isUsed) };
 });
 
-/** The calls that route reads to replicas: Drizzle's, and that of Prisma's extension. */
+/** Returns the calls that route reads to replicas: Drizzle's `withReplicas` and Prisma's `readReplicas`. */
 const findRouters = oncePerService((code, _: null) =>
   findInSources(code.withLibraries(), /(?:with|read)Replicas/, ts.isCallExpression).filter(({ expression }) => {
     const found = ts.isIdentifier(expression) ? packageExportOf(code, expression) : null;
@@ -98,7 +101,7 @@ export const findUnjoinedReplicas = oncePerService((code, _: null) =>
   findRouters(code, null).filter((call) => call.arguments.length > 1 && !isJoinedAt(call)),
 );
 
-/** True for a replica that the run time bypasses once a scope has written. */
+/** True for a replica passed to `withReplicas` or `readReplicas`. The generated runtime bypasses it once a transaction has written. */
 export function isRoutedReplica(code: Code, { at, name }: PoolInstance): boolean {
   return findRouters(code, null).some(
     ({ arguments: [first, replicas = first] }) =>
@@ -122,6 +125,7 @@ export function isPassedToJoin({ maker, at, name }: PoolInstance): boolean {
   );
 }
 
+/** True for `joinPool(node)`, for `node.then(joinPool)`, and for a class that calls `joinPool(this)`. */
 export function isJoinedAt(node: ts.Node): boolean {
   if (ts.isClassLike(node)) return node.getText().includes('joinPool(this)');
   const { parent } = node;
@@ -174,7 +178,7 @@ function hasPlainOptions(maker: ts.Node): boolean {
   );
 }
 
-/** Returns the pools that at least half of the handlers' writes come from, or else most of them. */
+/** Returns the pools that at least half of the sampled writes use, or else the most used one, if it has more writes than are of unknown origin. */
 function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
   const { analysis, service } = code.context;
   const spans = analysis.result.findings

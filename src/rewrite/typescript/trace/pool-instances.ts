@@ -1,3 +1,4 @@
+/** Follows each connection pool from the expression that creates it to the variable or field that holds it, and tells how long it lives. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -17,7 +18,7 @@ export interface PoolInstance {
   readonly at: ts.Node;
   /** The name of the variable, field or class that holds the pool. */
   readonly name: string;
-  /** `process`: a module, field or container holds it. `call`: the function that gets it closes it, or drops it. */
+  /** `process`: a module, a field or Nest's container holds the pool. `call`: the function that gets the pool also closes it. */
   readonly lifetime: 'process' | 'call' | 'unknown';
 }
 
@@ -25,6 +26,7 @@ export function findInstances(code: Code): readonly PoolInstance[] {
   return findMakers(code).flatMap((maker) => instancesAt(code, maker, maker, 0));
 }
 
+/** Returns the pool that `at` yields. If the function around `at` returns the pool, returns one instance per caller instead. */
 function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): readonly PoolInstance[] {
   if (ts.isClassLike(at)) return [{ maker, at, name: at.name?.text ?? '', lifetime: 'process' }];
   if (tokenOf(code, at) !== null) return [{ maker, at, name: '', lifetime: 'process' }];
@@ -53,7 +55,7 @@ function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): read
       ? only('unknown')
       : callers.flatMap((call) => instancesAt(code, maker, call, depth + 1));
   }
-  // A pool that is closed only after an error otherwise lives on.
+  // A `pool.end()` in a `catch` does not count: without an error, the pool stays open.
   const isClosed = has(
     (node) =>
       ts.isPropertyAccessExpression(node) &&
@@ -97,7 +99,7 @@ export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
     .map(valueAround)
     .map(({ parent }) => (ts.isBinaryExpression(parent) ? parent.left.getText() : null));
   if (fileOf(one) !== fileOf(other)) return false;
-  // A dynamic module of Nest is set up by one of its methods.
+  // An application calls either `forRoot` or `forRootAsync` of a Nest module, never both. The same goes for `register`.
   const methods = [one, other].map((node) => ts.findAncestor(node, ts.isMethodDeclaration)?.name.getText()).sort();
   if (/^(forRoot|register) \1Async$/.test(methods.join(' '))) return true;
   const branchesOf = (node: ts.Node): readonly (ts.Node | undefined)[] =>

@@ -1,3 +1,4 @@
+/** Finds the places where a service creates its ORM's connection pools, such as `new Pool()` or `TypeOrmModule.forRoot(…)`. */
 import { oncePerObject } from '../../../core/memo.js';
 import { posix } from 'node:path';
 import type { OrmId } from '../../../core/config.js';
@@ -84,7 +85,7 @@ const makersByOrm: Readonly<Partial<Record<OrmId, Makers>>> = {
 /** A place that makes a pool. An identifier is a Nest module or provider that is listed without options. */
 export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclaration | ts.Identifier;
 
-/** Folders and files that no running service loads, besides its tests and scripts. */
+/** Paths that no running service loads. Tests and scripts are not listed, because `findInSources` already leaves them out. */
 const NOT_RUN =
   /(?:^|[/.-])(?:testing|test-?(?:utils?|helpers?|setup)|fixtures?|mocks?|examples?|bench\w*|e2e|cypress|playwright|jest|vitest)[/.-]/i;
 
@@ -118,16 +119,16 @@ export function returnsPromise(code: Code, node: Maker): boolean {
   return makersOf(code)?.promise?.test(nameOf(code, node)) === true;
 }
 
-/** True for a tool's config file that nothing imports. Other unimported files may be entry points, which need `joinPool` too. */
+/** True for a tool's config file that nothing imports. Other unimported files may be entry points, whose pools must be found too. */
 function isForTool(code: Code, file: string): boolean {
   return /(?:data-?source|config)[^/]*$/i.test(file) && !isImported(code, file);
 }
 
-/** Returns `package:export` of the callee or base class. */
+/** Returns `package:export` of the callee or base class, such as `pg:Pool`, or '' if it is not a package's export. */
 export function nameOf(code: Code, node: Maker): string {
   if (ts.isIdentifier(node)) return '';
   const callee = ts.isClassLike(node) ? baseOf(node) : node.expression;
-  // Prisma's client is generated anywhere, and often not in the repository.
+  // Prisma's client can be generated into any folder, and is often not committed, so its package is left empty.
   if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
     return callee === undefined ? '' : ':PrismaClient';
   if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
@@ -137,7 +138,7 @@ export function nameOf(code: Code, node: Maker): string {
   return found === null || isRequire(node) ? '' : `${found.module}:${found.name}`;
 }
 
-/** Returns null unless the node sets up a Nest module of the ORM. */
+/** Returns the pool's injection token if the node sets up the ORM's Nest module, as `TypeOrmModule.forRoot(…)` does. Otherwise null. */
 export function tokenOf(code: Code, node: ts.Node): Token | null {
   const callee = ts.isCallExpression(node) ? node.expression : node;
   const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);

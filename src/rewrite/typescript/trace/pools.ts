@@ -1,3 +1,4 @@
+/** Estimates how many connection pools a service creates. A transaction covers only the queries of one pool. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -28,7 +29,7 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
 });
 
 /**
- * Returns a test for a pool that another entry file has made with the same words, as a server and its worker do.
+ * Returns a stateful test: true for a pool whose source text it has already seen in another entry file, as of a server and its worker.
  * The two are in different processes, and without a variable in their options they name one database.
  */
 export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
@@ -43,7 +44,7 @@ export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   };
 }
 
-/** True for a `new DataSource` inside `TypeOrmModule.forRoot`, or the only one outside it if never initialized (the migration tool's). */
+/** True for a `new DataSource` that adds no pool to `TypeOrmModule.forRoot`: inside it, or the only other and never initialized (for migrations). */
 export function isOfNestModule(code: Code, node: ts.Node): boolean {
   const isModule = (each: ts.Node): boolean =>
     ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
@@ -67,6 +68,7 @@ function readsVariable(node: ts.Node): boolean {
   return node.kind === ts.SyntaxKind.ThisKeyword || node.forEachChild(readsVariable) === true;
 }
 
+/** Returns the offsets at which a file's text creates a pool. Alternatives count once. */
 function offsetsIn(text: string, { pool }: OrmRewriter): readonly number[] {
   // The branches of an `if` may assign one variable.
   const targetAt = (index: number): string =>
@@ -82,7 +84,7 @@ function nodeAt(parent: ts.Node, offset: number): ts.Node {
   return child === undefined ? parent : nodeAt(child, offset);
 }
 
-/** Lists the constructions of a client's class and of its subclasses. */
+/** Like `findPools`, for an ORM with one pool per object of `className` (`PrismaClient`) or of a subclass. Returns a file for each object. */
 export function findClients(code: Code, className: string): readonly string[] {
   const importedFrom = (node: ts.Expression): string | null => {
     const [base = '', ...path] = node.getText().split('.');
@@ -104,7 +106,7 @@ export function findClients(code: Code, className: string): readonly string[] {
     const from = base === undefined ? null : importedFrom(base);
     if (from === null || isRepeat(node)) continue;
     const file = fileOf(node);
-    // Without arguments, the clients of one schema have one address, and the scope joins them.
+    // Without arguments, the clients of one schema have one address and share a transaction, so they count once.
     if (ts.isNewExpression(node) && (node.arguments ?? []).length === 0) places.set(from, [file]);
     else {
       const count = ts.isNewExpression(node) ? countRuns(code, node) : countInstances(code, node, 0);

@@ -1,3 +1,4 @@
+/** Recognises a chain of calls on an ORM as a query, and decides how it joins the transaction (its `enlistment`, see `QueryStep`). */
 import { CALLBACK_PARAMETER } from '../../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -17,6 +18,7 @@ import { supports } from '../../../scaffold/api-level.js';
 
 type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
 
+/** One call of a chain. `method` is '' if the object itself is called, as in `knex('orders')`. */
 interface Link {
   readonly node: Invocation;
   readonly method: string;
@@ -100,12 +102,12 @@ function toLink(code: Code, node: Invocation): Link {
 /** Statements that PostgreSQL refuses in a transaction, at which MySQL commits, or that change the transaction. */
 const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
-/** A joined pool restores a local setting, and the lock of a transaction lasts until the scope's commit. */
+/** Allowed on a pool passed to `joinPool`, which restores a local setting. A transaction's advisory lock lasts until the commit. */
 const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
 const SESSION_SETTING = /\bSET\s(?!.*\b(?:TRANSACTION|CONSTRAINTS|autocommit|GLOBAL)\b)|\bset_config\s*\(\s*'[\w.]+'/gi;
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
 
-/** Returns what a chain does with the database, or null if it only builds something. Refuses what cannot take part. */
+/** Returns the query step for a chain, or null if it only builds something. Refuses the rewrite if the query cannot run in the transaction. */
 export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
@@ -208,6 +210,7 @@ function isContainer(node: ts.Node): boolean {
   );
 }
 
+/** `isSession`: the receiver is a dedicated connection, such as a query runner. `isLazy`: the chain is a builder that runs only when awaited. */
 function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {
   const method = links.at(-1)?.method ?? '';
   const control = (isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : null) ?? method;
@@ -288,7 +291,7 @@ export function isOnMysql({ context }: Code): boolean {
   return context.service.database === 'mysql' || context.service.database === 'mariadb';
 }
 
-/** Returns the expression that `enlist` has to wrap, or null if there is none. */
+/** Returns the expression to wrap in `enlist(…)` so that the query joins the transaction: `prisma` in `prisma.order.create(…)`. Null if none. */
 function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null {
   const owner = first.call?.receiver?.owner;
   const root = owner === undefined ? receiver : findNode(receiver.getSourceFile(), owner);

@@ -6,7 +6,7 @@ import type { Chain } from './queries.js';
 import type { Frame } from './trace.js';
 import { alwaysFails, isRejection, isTail } from './uses.js';
 
-/** Returns the callback of `pool.query(sql, callback)`. A joined pool of pg or mysql2 runs it in its caller's scope. */
+/** Returns the callback of `pool.query(sql, callback)` if it runs in its caller's transaction: on a pg or mysql2 pool passed to `joinPool`. */
 export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
   const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
   const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
@@ -14,7 +14,7 @@ export function callbackOfQuery(code: Code, { node, orm, links }: Chain): Functi
   return isServed && last !== undefined && isFunctionNode(last) ? last : null;
 }
 
-/** Whether a query's callback settles the promise whose executor makes the query, and rejects it on every error. */
+/** True for `new Promise((resolve, reject) => pool.query(sql, (error, rows) => error ? reject(error) : resolve(rows)))`, or the same with `if`. */
 export function settlesPromise(callback: FunctionNode, { kind, fn }: Frame): boolean {
   const error = callback.parameters[0]?.name.getText();
   const rejects = (node: ts.Node): boolean =>

@@ -12,6 +12,7 @@ export function isInspected(read: Step): boolean {
   return THROWS_IF_EMPTY.test(read.node.getText()) || isUsed(read.node, levelsOf(read), 0);
 }
 
+/** Follows a value through variables, object literals and returns. `levels` is the call stack, innermost first. True when unsure. */
 function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolean {
   const { parent } = value;
   const [level, caller] = levels;
@@ -33,6 +34,7 @@ function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolea
     ts.isPropertyAccessExpression(parent.left) &&
     parent.right === value
   ) {
+    // `order.items = value` counts as a use if the target is a field of `this`, or if a function on the stack mentions `items` again.
     const { name } = parent.left;
     const readsIt = (node: ts.Node): boolean => node !== name && ts.isMemberName(node) && node.text === name.text;
     return (

@@ -1,4 +1,4 @@
-/** Publishes that no bus can capture, but that the relay can repeat: at the client, or at the entry of the project's wrapper. */
+/** Publishes with no broker-specific support (bus). The outbox stores a call of the client, or of the project's wrapper, and the relay repeats it. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isForOutbox, type Publish } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
@@ -37,7 +37,7 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
   return callee?.kind === 'external' ? `${callee.module}:${callee.type ?? ''}` : '';
 }
 
-/** Recognises a call of a wrapper that only publishes, and whose own broker call cannot be captured. Null otherwise. */
+/** Recognises a call of a project wrapper, such as `publishEvent(order)`, that only publishes and whose broker call cannot be captured. */
 export function findEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
   return getOrMake(knownEntries(code.view), call, () => readEntry(code, call, trace));
 }
@@ -56,6 +56,7 @@ function readEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Re
   const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
   const isBeyondCapture = (send: ts.CallExpression): boolean =>
     fileOf(send) === fileOf(fn) && (lacksBus(code, send) || connectionAround(send) !== null);
+  // Two kinds of wrapper qualify: one whose broker calls all cannot be captured, and one that adds the message to a buffer.
   const [send] = sends.every(isBeyondCapture) ? sends : [];
   if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
   const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
@@ -87,7 +88,7 @@ function lacksBus(code: Code, send: ts.CallExpression): boolean {
   );
 }
 
-/** Returns the call in whose callback a send waits for its connection. */
+/** Returns the call in whose callback a send waits for its connection, as in `amqp.connect(url, () => send(…))`. Otherwise null. */
 function connectionAround(send: ts.Node): ts.Node | null {
   const isOpener = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
@@ -96,11 +97,12 @@ function connectionAround(send: ts.Node): ts.Node | null {
   return ts.findAncestor(send, (node) => isFunctionNode(node) && isOpener(node.parent))?.parent ?? null;
 }
 
+/** True if the wrapper may return before the broker has the message: the send only queues it, or is not awaited. */
 function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
   return /^(?:write|enqueueEvents?)$/.test(methodOf(send)) || code.resolved(send)?.awaited !== true;
 }
 
-/** Returns the buffer behind a publish if the entry function adds to it. Null if that function only flushes. */
+/** Returns the array or map that a publish drains, if the wrapper adds to it. Null if the wrapper only flushes. */
 function filledBuffer(step: PublishStep): ts.Node | null {
   const buffer = findBuffer(step);
   const entry = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';

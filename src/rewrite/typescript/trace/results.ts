@@ -1,3 +1,4 @@
+/** Finds the uses of a publish's result. Once the message goes to the outbox, the call returns a stand-in instead of the broker's answer. */
 import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, isDiscarded, isFunctionNode } from '../../../editing/ast.js';
@@ -16,11 +17,11 @@ export interface ResultUses {
   isLogged: boolean;
   /** The handler returns it. */
   isReturned: boolean;
-  /** An observer has an `error` callback. */
+  /** A `subscribe(…)` on the result has an `error` callback. */
   observesError: boolean;
   /** That callback does not pass the error on. */
   swallowsError: boolean;
-  /** Where the code keeps the id of a job. */
+  /** The reads of a queued job's `id`. */
   readonly ids: ts.Node[];
   /** Uses for which the user must decide whether the stand-in result is good enough. */
   readonly escapes: ts.Node[];
@@ -30,11 +31,11 @@ export interface ResultUses {
 
 /** Where the publish result is within a value. A promise of a value counts as that value. */
 export interface Held {
-  /** The number of arrays around it. */
+  /** The number of arrays around the result: 1 in `[result]`. */
   readonly lists: number;
-  /** `container`: it is somewhere inside. */
+  /** `answer`: the value is the result. `observable`: it emits the result. `container`: it is an object with the result somewhere inside. */
   readonly as: 'answer' | 'observable' | 'container';
-  /** It is a field of a container, and so may be the answer itself. */
+  /** True if the value was read from a container, and so may be the result itself. */
   readonly isField?: boolean;
 }
 
@@ -69,6 +70,7 @@ export class ResultWalk {
     private readonly standIn: StandIn,
   ) {}
 
+  /** Records in `uses` what the code around `node` does with its value. `at` is the call frame, and `held` locates the result in the value. */
   follow(node: ts.Node, at: Frame, held: Held): void {
     const { parent } = node;
     const seen = getOrMake(this.seen, node, () => new Set<string>());
@@ -126,6 +128,7 @@ export class ResultWalk {
     else this.escape(target);
   }
 
+  /** Handles `if (result)`. A stand-in of `undefined` would change the branch, and an invented value might. */
   private test(node: ts.Node, held: Held): void {
     if (held.lists > 0 || held.as !== 'answer') return;
     if (this.standIn.kind === 'nothing') this.need(node);
@@ -233,6 +236,7 @@ export class ResultWalk {
     this.passTo(next, subscribe, 'for-each', at, ANSWER);
   }
 
+  /** Handles a read of the property `name`, which is '' for a computed one. */
   private read(name: string, field: ts.Node, at: Frame, held: Held): void {
     const { kind, fields } = this.standIn;
     if (held.lists > 0) return name === 'length' ? undefined : this.need(field);
@@ -333,6 +337,7 @@ function callOf(callee: ts.Node): ts.CallExpression | null {
   return ts.isCallExpression(callee.parent) && callee.parent.expression === callee ? callee.parent : null;
 }
 
+/** Returns a frame without a caller for the function around `node`, for code outside the traced call stack. */
 function rootAt(node: ts.Node, fallback: Frame): Frame {
   return { parent: null, site: null, kind: 'root', fn: enclosingFunction(node) ?? fallback.fn };
 }

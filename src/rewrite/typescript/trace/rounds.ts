@@ -11,7 +11,7 @@ import { rangeOf } from './trace.js';
 export interface Rounds {
   /** The bodies of the loops. */
   readonly bodies: readonly ts.Block[];
-  /** The findings of each scope, with only the writes that it holds. */
+  /** The findings grouped by transaction (a loop's body, or the code before or after it), each with only the writes in that part. */
   readonly parts: readonly (readonly Finding[])[];
 }
 
@@ -20,6 +20,7 @@ export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Roun
   const bodies = [...new Set(findings.flatMap((finding) => roundOf(fn, finding) ?? []))];
   if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsAlone(fn, each))))
     return null;
+  // A key that says for each loop whether the effect is before, inside or after it.
   const sectionOf = (effect: Publish | Write): string =>
     bodies.map((body) => sideOf(rangeOf(siteOf(fn, effect)), rangeOf(body))).join();
   const divided = findings.map((finding) => ({
@@ -36,7 +37,7 @@ function siteOf(fn: FunctionNode, effect: Publish | Write): ts.Node {
   return (site && findNode(fn.getSourceFile(), site.span)) ?? fn;
 }
 
-/** Whether the handler awaits a write, and holds no transaction open around it. */
+/** True if the handler awaits a write (its order is not 'started'), and holds no transaction open around it. */
 function commitsAlone(fn: FunctionNode, write: Write): boolean {
   const site = siteOf(fn, write);
   return (
@@ -63,7 +64,7 @@ function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
   const results = variables
     .flatMap((variable) => ts.findAncestor(variable, ts.isVariableDeclaration) ?? [])
     .filter((holder) => isInside(holder, fn) && writes.some((write) => isInside(write, holder)));
-  // A message that carries only the result of an earlier write is the event of that write.
+  // Writes before the loop exist too. A message that carries only their results is their event, and does not belong to the round.
   return (results.length > 0 ? results : variables).some((each) => isInside(each, body.parent)) ? body : undefined;
 }
 

@@ -14,8 +14,9 @@ import type { QueryStep } from './trace.js';
 
 export interface RowChange {
   readonly step: QueryStep;
+  /** 'update' stands for anything that locks existing rows: also a delete, an upsert and `SELECT … FOR UPDATE`. */
   readonly kind: 'insert' | 'update';
-  /** True for an insert that expects a duplicate key, and so waits for the transaction that holds that key. */
+  /** True for an insert that tolerates a duplicate key (`ON CONFLICT DO NOTHING`), and so waits for the transaction that holds that key. */
   readonly isKeyed: boolean;
   /** In lower case and without a plural ending, so that a model and its table have one name. */
   readonly table: string;
@@ -149,7 +150,7 @@ const kindOf = oncePerView((code: Code, call: Invocation): RowChange['kind'] | n
   if (!ts.isCallExpression(call)) return null;
   const method = methodOf(call);
   if (method !== 'save') return INSERTS.test(method) ? 'insert' : UPDATES.test(method) ? 'update' : null;
-  // What was loaded is updated. Of a parameter nothing is known, and most are new.
+  // `save` updates a row that was loaded. Any other counts as an insert: nothing is known of a parameter, and most are new rows.
   const isLoaded = (end: ts.Node): boolean =>
     (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
   const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
@@ -161,7 +162,7 @@ function receiverOf(call: Invocation): ts.Expression {
   return ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
 }
 
-/** A chain names its table in an argument, as `db('orders')` and `manager.insert(Order, …)` do, or else by its receiver. */
+/** Returns the text that names a chain's table: an argument, as in `db('orders')` and `manager.insert(Order, …)`, or else the receiver. */
 function tableOf(call: Invocation, calls: readonly Invocation[]): string {
   const receiver = modelNameOf(receiverOf(call));
   const isGeneral = (text: string): boolean =>
@@ -200,6 +201,7 @@ function isModuleName(node: ts.Expression): boolean {
   return ts.isIdentifier(node) && (declaration === null || enclosingFunction(declaration) === null);
 }
 
+/** Reduces source text to a table name as in `RowChange.table`: `this.orderRepository` and `'orders'` both give `order`. */
 export function normalize(text: string): string {
   const words = text.replace(/\.(?:\$?query|createQueryBuilder|where)\([^]*/, '').match(/[A-Za-z]\w*/g) ?? [];
   return toTableKey((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));

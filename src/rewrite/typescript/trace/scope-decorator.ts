@@ -1,7 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf } from '../../../editing/ast.js';
 
-/** Returns the options of the `@WithOutbox` that makes a method's body a scope, or null. */
+/** Returns the options of a method's `@WithOutbox({ stage, … })`, the generated decorator that runs its body in a transaction. Null if none. */
 export function findDecoratorOptions(node: ts.Node): ts.ObjectLiteralExpression | null {
   return decoratorsOf(node).flatMap((each) => optionsOf(each) ?? [])[0] ?? null;
 }
@@ -11,6 +11,7 @@ export function otherDecoratorsOf(node: ts.Node): readonly ts.Decorator[] {
   return decoratorsOf(node).filter((each) => optionsOf(each) === null);
 }
 
+/** A decorator of that name without a `stage` option is not the generated one, and gives null. */
 function optionsOf({ expression }: ts.Decorator): ts.ObjectLiteralExpression | null {
   const [options] =
     ts.isCallExpression(expression) && expression.expression.getText() === 'WithOutbox' ? expression.arguments : [];

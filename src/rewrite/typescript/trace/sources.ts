@@ -1,3 +1,4 @@
+/** Lists and searches a service's production source files: no tests, tooling or generated code. */
 import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import type { ts } from '../../../core/typescript.js';
@@ -17,7 +18,7 @@ export interface Source {
 
 const listedIn = oncePerObject(({ workspace }: Project) => new Set(workspace.files()));
 
-/** Null for a test, and for a file that is no source. */
+/** Returns a file's text. Null for a test, and for a file that is not a source file of the workspace. */
 const sourceAt = oncePerPair((project: Project, file: string): Source | null =>
   isSource(file) && !isTestFile(file) && listedIn(project).has(file) ? { file, text: project.text(file) ?? '' } : null,
 );
@@ -89,6 +90,7 @@ function stemOf(file: string): string {
   );
 }
 
+/** True if one of the service's sources imports the file, even for types only. A file outside its folder is a source only if imported. */
 export const isImported = oncePerService((code: Code, file: string): boolean => {
   if (!isInFolder(file, code.context.service.root)) return sourcesOf(code).some((each) => each.file === file);
   const stem = stemOf(file);
@@ -118,7 +120,7 @@ export function findInSources<Found extends ts.Node>(
   return found;
 }
 
-/** Memoizes a fact about a service, because a scan asks for it once for every handler. */
+/** Memoizes `find` per service and key (`null` if it needs none), because a scan asks again for every handler. */
 export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: Project) => new Map<string, Map<Key, Fact>>());
   return (code, key) => {

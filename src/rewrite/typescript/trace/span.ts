@@ -1,3 +1,4 @@
+/** Chooses the span: the consecutive statements that move into the callback of a scope, as in `await withOutbox(…, async () => { … })`. */
 import { transactionsOf, type Finding, type ResolvedCall } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -23,26 +24,26 @@ import type { CallbackWork } from './sync-span.js';
 import { fileOf, rangeOf } from './trace.js';
 import { isTail, useOf } from './uses.js';
 
-/** The code that becomes the work of a scope: statements, or the expression that is an arrow function's body. */
+/** The code that becomes a scope's callback: statements, or the expression that is an arrow function's body. */
 export interface Region {
   readonly fn: FunctionNode;
   readonly statements: readonly ts.Node[];
   /** True if the region can exit early. Unless it has `exits`, the function returns the region's result. */
   readonly isReturned: boolean;
-  /** It lies inside a transaction of the handler's own, which stores the events too. */
+  /** True if the region lies inside a transaction that the handler opens, which then stores the events too. */
   readonly isInTransaction?: boolean;
 }
 
 export interface StatementSpan extends Region {
   readonly list: StatementList;
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
-  /** The exits that have to be taken after the scope, because other code follows it. */
+  /** The `return`, `break` and `continue` statements that must be repeated after the scope, because other code follows it. */
   readonly exits?: readonly Exit[];
   /** The `return` statements whose value may be a promise that they do not await. */
   readonly promises?: readonly Exit[];
-  /** In a function that is not async: the part of a chain of promises that becomes the work. */
+  /** In a function that is not async: the part of a chain of promises that moves into the callback. */
   readonly chain?: ts.Expression;
-  /** In a function in callback style: the work, up to each call of the callback. */
+  /** In a function that reports to a callback parameter: the code that moves, up to each call of that parameter. */
   readonly callbacks?: CallbackWork;
 }
 
@@ -50,6 +51,7 @@ export interface StatementSpan extends Region {
 export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
   const small = growSpan(code, handler, nodes, () => []);
   if (small?.isReturned !== true) return small;
+  // The span can exit early. Prefer extending it to the end of its block, so that the function can just `return withOutbox(…)`.
   const whole = growSpan(code, handler, nodes, ({ list }) => list.statements.slice(-1)) ?? small;
   if (!isAsync(whole.fn) || (endsFunction(whole) && !isBetterLeftOut(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
@@ -89,7 +91,7 @@ export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonl
   });
 }
 
-/** Whether the function can return whatever the callback with the span does. */
+/** True if nothing of the function runs after the span, so that it can return the callback's result. */
 export function endsFunction({ fn, statements }: StatementSpan): boolean {
   const last = statements.at(-1) ?? statements[0];
   return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
@@ -142,7 +144,7 @@ export function covers({ statements }: Region, node: ts.Node): boolean {
   return statements.some((statement) => isInside(node, statement));
 }
 
-/** The calls in the handler that lead to a write or a publish, and those that open the writes' transactions. */
+/** Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's transaction. */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   // A decorator that opens the transaction stays outside.
   const own = rangeOf(handler.body ?? handler);
@@ -197,7 +199,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   const { fn, list, statements } = span;
   const required: ts.Node[] = [];
   const loop = ts.findAncestor(list, (node) => (node === fn ? 'quit' : ts.isIterationStatement(node, false)));
-  // A counter does not put all rounds of a loop into one transaction.
+  // A counter declared before the loop need not move into the span. Moving it would put all iterations into one transaction.
   const isCounter = (node: ts.Node): boolean => loop !== undefined && !isInside(node, loop) && !isNarrowable(node);
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(fn));
   const reassigned = assignedNames(fn);
@@ -219,6 +221,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   return [...required, ...(isTyped ? findNarrowings(code, span) : [])];
 }
 
+/** True if a variable holds a session: a dedicated connection or transaction object, as in `const client = await pool.connect()`. */
 export function holdsSession(code: Code, declaration: ts.Node): boolean {
   if (sessionOf(code, declaration) !== null) return true;
   const name = ts.isVariableDeclaration(declaration) ? declaration.name.getText() : null;

@@ -1,7 +1,7 @@
 import { oncePerObject } from '../../../core/memo.js';
 import { isPublish, isQuery, isWrite, type Frame, type Step } from './trace.js';
 
-/** Some of the steps of a trace, in its order. */
+/** The steps of one kind, such as the writes, in execution order. A trace lists the queries, publishes and calls that a handler runs. */
 class StepList<Kind extends Step> {
   private frames: ReadonlySet<Frame> | undefined;
 
@@ -18,7 +18,7 @@ class StepList<Kind extends Step> {
     return this.all.slice(this.countBelow(this.positionOf(step) + 1));
   }
 
-  /** Whether one of them runs in a frame, directly or through calls. */
+  /** True if one of the steps runs in a call frame, directly or through further calls. */
   runsIn(frame: Frame): boolean {
     return (this.frames ??= framesOf(this.all)).has(frame);
   }
@@ -35,7 +35,7 @@ class StepList<Kind extends Step> {
   }
 }
 
-/** Indexes a finished trace, so that a rule about one step need not go through all the others. */
+/** Indexes a finished trace by kind, so that `indexOf(steps).writes.before(step)` needs no scan. An unknown step has position -1. */
 export const indexOf = oncePerObject((steps: readonly Step[]) => {
   const positions = new Map<Step, number>();
   steps.forEach((step, at) => positions.has(step) || positions.set(step, at));

@@ -5,10 +5,11 @@ import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 
 type Role = ExternalStep['role'] | null;
 
-/** Corrects a call's role in a subscriber: `response.buffer()` or a helper's own `done()` does not acknowledge the message. */
+/** Corrects a guessed role of 'answer' (acknowledges the message) in a subscriber, to 'other' (any external call) or null (no effect). */
 export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame: Frame): Role {
   if (role !== 'answer') return role;
   const { expression } = node;
+  // The `reject` or `done` of a `new Promise` only settles that promise.
   const owner = ts.isIdentifier(expression) ? findVariable(expression, expression.text)?.parent.parent : undefined;
   if (owner !== undefined && ts.isNewExpression(owner) && owner.expression.getText() === 'Promise') return null;
   const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
@@ -21,5 +22,6 @@ export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame
   const isCallback = ts.isIdentifier(expression)
     ? /^(?:done|next|callback|cb)$/.test(expression.text)
     : methodOf(node) === 'next';
+  // In a helper, `response.buffer()` acknowledges nothing. Nor does `done()`, if the subscriber takes no callback that it could pass on.
   return frame.parent !== null && (isResponse || (isCallback && takesOnlyMessage)) ? 'other' : role;
 }
