@@ -24,8 +24,8 @@ type FileFrontend = Pick<Frontend, 'read' | 'version'>;
 /** Reads the files of a workspace: one that an earlier run has read is not parsed again. */
 export function fileReader(read: Workspace['read'], cache: Cache | undefined, frontend: FileFrontend): FileReader {
   const skipped: SkippedFile[] = [];
-  const entries = new Map<string, Buffer>();
-  let isNew = false;
+  const entries = new Map<string, Buffer | Reading>();
+  const knownKeys = new Set<string>();
   let pool: ParsePool | undefined;
   const keys = new Map<string, string>();
   const keyFor = (file: string, text: string): string => getOrMake(keys, file, () => keyOf(frontend, file, text));
@@ -34,9 +34,8 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
     const ready = known ?? pool?.take(file) ?? null;
     const reading = (ready === null ? null : fromJson(file, ready)) ?? frontend.read(file, text);
     if (cache === undefined) return reading;
-    const bytes = ready ?? toJson(reading);
-    if (bytes !== null) entries.set(keyFor(file, text), typeof bytes === 'string' ? Buffer.from(bytes) : bytes);
-    isNew ||= bytes !== known;
+    entries.set(keyFor(file, text), ready ?? reading);
+    if (known !== null) knownKeys.add(keyFor(file, text));
     return reading;
   };
   return {
@@ -59,10 +58,18 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
     },
     done() {
       pool?.close();
-      if (isNew && entries.size >= FEWEST_FILES) cache?.replace(entries);
+      // Only a project that is large enough to be cached pays for writing its facts as JSON.
+      const stored = entries.size < FEWEST_FILES ? [] : [...entries].flatMap(toBytes);
+      if (stored.some(([key]) => !knownKeys.has(key))) cache?.replace(new Map(stored));
       entries.clear();
     },
   };
+}
+
+function toBytes([key, entry]: readonly [string, Buffer | Reading]): (readonly [string, Buffer])[] {
+  if (Buffer.isBuffer(entry)) return [[key, entry]];
+  const json = toJson(entry);
+  return json === null ? [] : [[key, Buffer.from(json)]];
 }
 
 /** Equal for equal texts under one name that are read by the same code. */

@@ -1,4 +1,4 @@
-/** The wizard and `--all` come back to states of a project that they have analysed, on disk or in a verification. */
+/** The wizard, `--all` and `--undo` come back to states of a project that they have analysed, on disk or in a verification. */
 import type { Config } from '../core/config.js';
 import type { OnProgress } from '../core/progress.js';
 import { startRecording, type Recording } from '../workspace/recording.js';
@@ -15,12 +15,14 @@ interface Kept {
   readonly analysis: Analysis;
 }
 
-let kept: Map<State, Kept> | null = null;
+export type KeptAnalyses = Map<State, Kept>;
+
+let kept: KeptAnalyses | null = null;
 
 /** Lets `analyseState` reuse analyses while `work` runs. */
-export async function keepingAnalyses<T>(work: () => Promise<T>): Promise<T> {
+export async function keepingAnalyses<T>(work: () => Promise<T> | T, analyses: KeptAnalyses = new Map()): Promise<T> {
   const outer = kept;
-  kept ??= new Map();
+  kept ??= analyses;
   try {
     return await work();
   } finally {
@@ -37,8 +39,10 @@ export function analyseState(state: State, workspace: Workspace, config: Config,
     each?.recording.matches(workspace, inputs),
   );
   if (known?.workspace === workspace) return known.analysis;
-  kept.delete(state);
-  kept.delete('proposed');
+  const current = kept.get('current');
+  if (known === undefined) for (const stale of [state, 'proposed'] as const) kept.delete(stale);
+  // An undo comes back to the state before a change.
+  else if (state === 'current' && current !== undefined && current !== known) kept.set('proposed', current);
   const recording = known?.recording ?? startRecording(workspace, inputs);
   // Planning hangs its memos on an analysis, and they rest on more files than these, so another workspace gets a copy.
   const analysis = known === undefined ? analyse(recording.workspace, config, { onProgress }) : { ...known.analysis };

@@ -33,11 +33,11 @@ export function oncePerText<V>(make: (text: string) => V): (text: string) => V {
 }
 
 /** A function of a file's text. It keeps one result for each path, and works it out again when the text differs. */
-export function oncePerFileText<V>(make: (text: string) => V): (file: string, text: string) => V {
+export function oncePerFileText<V>(make: (text: string, file: string) => V): (file: string, text: string) => V {
   const known = new Map<string, { readonly text: string; readonly value: V }>();
   return (file, text) => {
     let entry = known.get(file);
-    if (entry?.text !== text) known.set(file, (entry = { text, value: make(text) }));
+    if (entry?.text !== text) known.set(file, (entry = { text, value: make(text, file) }));
     return entry.value;
   };
 }

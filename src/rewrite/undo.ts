@@ -1,6 +1,6 @@
 import { shellWord } from '../core/invocation.js';
 import { ts } from '../core/typescript.js';
-import { analyse } from '../analysis/analyse.js';
+import { analyseState } from '../analysis/recent.js';
 import type { Config } from '../core/config.js';
 import { ToolError } from '../core/errors.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
@@ -50,7 +50,7 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
       ),
     );
   const differs = compareUndo(
-    { before: analyse(workspace, config), after: analyse(after, config) },
+    { before: analyseState('current', workspace, config), after: analyseState('proposed', after, config) },
     plan.record,
     'stay',
   );

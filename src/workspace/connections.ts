@@ -1,3 +1,4 @@
+import { oncePerFileText } from '../core/memo.js';
 import { databaseTypes, type Database, type DataSourceText } from './data-source.js';
 import { isOfTests, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
@@ -75,6 +76,14 @@ function folderOf(
 const writeCall =
   /\b(\w+)(?:\s*\.\s*(?:manager|getRepository\([^()]*\)|createQueryBuilder\([^()]*\)))*\s*\.\s*(?:save|insert|update|upsert|delete|remove|softDelete|softRemove|increment|decrement|transaction)\s*[(<]/g;
 
+const writesIn = oncePerFileText((text, file) =>
+  [...text.matchAll(writeCall)].map(([, receiver = '']) => {
+    const handle = handleOf(receiver, text);
+    const from = new RegExp(String.raw`\b${handle}\b[^;'"]*\bfrom\s*['"]([^'"]+)`).exec(text)?.[1];
+    return { handle, stem: stemOf(from ?? file) };
+  }),
+);
+
 /** Returns the data sources that the code below `root` writes to, by a textual look at the receivers of write calls. */
 export function findWritten(
   workspace: Workspace,
@@ -83,14 +92,7 @@ export function findWritten(
 ): readonly Connection[] {
   const writes = filesIn(workspace, root)
     .filter((file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file))
-    .flatMap((file) => {
-      const text = workspace.read(file) ?? '';
-      return [...text.matchAll(writeCall)].map(([, receiver = '']) => {
-        const handle = handleOf(receiver, text);
-        const from = new RegExp(String.raw`\b${handle}\b[^;'"]*\bfrom\s*['"]([^'"]+)`).exec(text)?.[1];
-        return { handle, stem: stemOf(from ?? file) };
-      });
-    });
+    .flatMap((file) => writesIn(file, workspace.read(file) ?? ''));
   const written = writes.flatMap(({ handle, stem }) => {
     const named = connections.filter(({ handles }) => handles.includes(handle));
     // Data sources in different files can have the same name.

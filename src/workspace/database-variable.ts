@@ -36,6 +36,7 @@ const reach = 4_000;
 
 export function variablesIn(file: string, text: string): readonly string[] {
   if (file.endsWith('.prisma')) return /\burl\s*=\s*env\("(\w+)"\)/.exec(datasourceIn(text) ?? '')?.slice(1) ?? [];
+  if (!text.includes('process.env')) return [];
   const code = text.replaceAll(/^[ \t]*\/\/.*$/gm, '');
   return [...code.matchAll(fromVariable)].flatMap(({ 0: whole, 1: place = '', 2: name = '', index }) => {
     const before = withoutClosed(code.slice(Math.max(0, index - reach), index));

@@ -129,6 +129,9 @@ function textReader({
           message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are skipped`,
         };
       }
+      // Node reads UTF-8 in one native call. Other encodings leave replacement characters.
+      const text = readFileSync(absolute, 'utf8');
+      if (!text.includes('\uFFFD') && !text.includes('\r')) return text;
       const bytes = readFileSync(absolute);
       return isBinary(bytes) ? { file, reason: 'not-utf8', message: 'not a text file' } : decode(bytes);
     } catch (error) {

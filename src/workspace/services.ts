@@ -18,7 +18,7 @@ import {
   withMysqlFlavour,
   type Detected,
 } from './storage.js';
-import { filesIn, type Workspace } from './workspace.js';
+import { filesIn, readingOnce, type Workspace } from './workspace.js';
 import { withoutRuntime, ownRuntime, withLayout } from './layout.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
@@ -54,10 +54,11 @@ export function isInService(service: ServiceConfig, file: string): boolean {
 
 /** Fills up what the configuration leaves out. */
 export function completeServices(
-  workspace: Workspace,
+  project: Workspace,
   partial: readonly PartialServiceConfig[],
 ): readonly ServiceConfig[] {
   if (partial.length === 0) return [];
+  const workspace = readingOnce(project);
   const manifests = inheritingManifests(workspace);
   return partial.map((service) => {
     const { root, name } = service;
@@ -80,7 +81,8 @@ function isUnusedNodeFolder(workspace: Workspace, { orm, root, outbox }: Service
  * Every package with an ORM or a bus among its dependencies; where one root manifest serves a monorepo, its
  * applications as nest-cli.json or folders with their own tsconfig name them; else the root itself.
  */
-export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
+export function detectServices(project: Workspace): readonly ServiceConfig[] {
+  const workspace = readingOnce(project);
   return findCandidates(workspace)
     .map((service) => describe(workspace, service))
     .sort((a, b) => (a.root < b.root ? -1 : 1));

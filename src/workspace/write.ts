@@ -132,7 +132,7 @@ export function notWritable(file: string, cause: unknown): ToolError {
 /** What stands at this path; undefined for nothing, also when a part of the path is a file. */
 export function statOf(file: string): Stats | undefined {
   try {
-    return statSync(file);
+    return statSync(file, { throwIfNoEntry: false });
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
+import { analysingOnce } from '../analyse-once.js';
 import '../no-fsync.js';
 import '../parse-once.js';
 
@@ -26,7 +27,7 @@ async function run(args: readonly string[], { cwd, env, main = runCommandLine }:
   try {
     process.env = { PATH: original.env['PATH'], ...env };
     process.chdir(cwd ?? original.cwd);
-    const code = await main([process.execPath, 'outboxify', ...args]);
+    const code = await analysingOnce(() => main([process.execPath, 'outboxify', ...args]));
     return { code, stdout: stdout.text(), stderr: stderr.text() };
   } finally {
     stdout.restore();

@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { vi } from 'vitest';
 import type * as Main from '../../src/cli/main.js';
+import { analysingOnce } from '../analyse-once.js';
 import '../parse-once.js';
 import { withoutOrigin } from '../cli/run.js';
 
@@ -30,7 +31,7 @@ export async function run(project: string, args: readonly string[], databaseUrl 
   for (const [name, value] of Object.entries(withoutOrigin)) vi.stubEnv(name, value);
   try {
     const commonFlags = ['--cwd', project, '--format', 'json', '--no-cache'];
-    const exitCode = await runCommandLine(['node', 'outboxify', ...args, ...commonFlags]);
+    const exitCode = await analysingOnce(() => runCommandLine(['node', 'outboxify', ...args, ...commonFlags]));
     return { exitCode, ...output };
   } finally {
     vi.unstubAllEnvs();

@@ -38,13 +38,13 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
     expect((await shop.rewrite('ThroughPort.run', 'outbox-only')).reasons).toEqual([]);
     await expectGreen();
 
-    shop.undo('ThroughPort.run', 'outbox-only');
+    await shop.undo('ThroughPort.run', 'outbox-only');
     // The oldest first: the second handler of its class still needs the outbox.
     for (const name of handlers) {
-      shop.undo(name, 'dual-publish');
+      await shop.undo(name, 'dual-publish');
       await expectGreen();
     }
-    shop.undo('PublishingConsumer.__invoke', 'inbox');
+    await shop.undo('PublishingConsumer.__invoke', 'inbox');
     expect(shop.files()).toEqual(original);
   });
 
@@ -59,9 +59,9 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
     expect(shop.read('Direct')).not.toMatch(/bus/i);
     expect(await runPhpunit(php.url, shop.folder)).toBe('OK (1 test, 1 assertion)');
 
-    shop.undo('Direct.run', 'outbox-only');
+    await shop.undo('Direct.run', 'outbox-only');
     expect(shop.files().get(file)).toBe(testOf('ExplicitTest'));
-    shop.undo('Direct.run', 'dual-publish');
+    await shop.undo('Direct.run', 'dual-publish');
     expect(shop.files().get(file)).not.toContain('InMemoryOutbox');
   });
 });

@@ -81,7 +81,7 @@ describe('a message for doctrine://', () => {
 
     expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
     expect(shop.read('Subject')).toContain(call);
-    shop.undo('Subject.run', 'dual-publish');
+    await shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
 
@@ -157,9 +157,9 @@ describe("a call of a broker's client", () => {
     for (const name of ['Subject.run', 'Subject.other'])
       await shop.rewrite(name, 'dual-publish', { answers: { [`duplicates:src/Service/Subject.php:${name}`]: 'yes' } });
 
-    expect(() => shop.undo('Subject.run', 'dual-publish')).toThrow(/Subject\.other/);
-    shop.undo('Subject.other', 'dual-publish');
-    shop.undo('Subject.run', 'dual-publish');
+    await expect(shop.undo('Subject.run', 'dual-publish')).rejects.toThrow(/Subject\.other/);
+    await shop.undo('Subject.other', 'dual-publish');
+    await shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
 });

@@ -33,7 +33,7 @@ describe('between a write and its publish, after the answer close', () => {
     const answers = Object.fromEntries(questions.map(({ id }) => [id, 'after']));
     if (deferred > 0) expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe('');
     expect(shop.read('Subject').split('->afterCommit(')).toHaveLength(deferred + 1);
-    shop.undo('Subject.run', 'dual-publish');
+    await shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
 

@@ -15,8 +15,8 @@ async function rewrite(lines: readonly string[], form: 'captured' | 'explicit' =
   const text = shop.read('Subject');
   expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
   expect(text + shop.read('Subject')).not.toMatch(/.{121}/);
-  shop.undo('Subject.run', 'outbox-only');
-  shop.undo('Subject.run', 'dual-publish');
+  await shop.undo('Subject.run', 'outbox-only');
+  await shop.undo('Subject.run', 'dual-publish');
   expect(shop.files()).toEqual(original);
   return text;
 }

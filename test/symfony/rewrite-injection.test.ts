@@ -45,7 +45,7 @@ describe('the bus that outbox-only leaves unused', () => {
 
     await toOutboxOnly(shop);
     for (const [file, , text] of forms) expect(shop.files().get(file)).toBe(configured(text));
-    shop.undo('Direct.run', 'outbox-only');
+    await shop.undo('Direct.run', 'outbox-only');
     for (const [file, text] of forms) expect(shop.files().get(file)).toBe(configured(text));
   });
 
@@ -70,6 +70,6 @@ describe('the bus that outbox-only leaves unused', () => {
     await toOutboxOnly(shop);
     expect(shop.read('Direct')).toContain('MessageBusInterface $bus');
     await toOutboxOnly(shop, 'Direct.again');
-    expect(() => shop.undo('Direct.run', 'outbox-only')).toThrow("the class no longer has '$bus'");
+    await expect(shop.undo('Direct.run', 'outbox-only')).rejects.toThrow("the class no longer has '$bus'");
   });
 });

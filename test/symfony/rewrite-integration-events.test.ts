@@ -44,8 +44,8 @@ describe('an integration event', () => {
     expect((await shop.rewrite('PublishingConsumer.__invoke', 'inbox')).reasons).toEqual([]);
     expect(shop.read('PublishingConsumer')).toContain('(OrderPlacedIntegrationEvent $event)');
 
-    shop.undo('PublishingConsumer.__invoke', 'inbox');
-    shop.undo('Direct.run', 'dual-publish');
+    await shop.undo('PublishingConsumer.__invoke', 'inbox');
+    await shop.undo('Direct.run', 'dual-publish');
     expect(Object.fromEntries(shop.files())).toMatchObject(files);
     await shop.rewrite('Direct.run', 'dual-publish', wishes);
     expect(shop.files().get('src/Outbox/Routes/OrderPlacedMapping.php')).toBe(mapping);

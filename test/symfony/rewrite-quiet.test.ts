@@ -148,8 +148,8 @@ describe('the default rewrite', () => {
 
     expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
     expect(states()).toEqual([protection === 'gap' ? 'outbox-only gap' : 'safe last-write']);
-    shop.undo('Subject.run', 'outbox-only');
-    shop.undo('Subject.run', 'dual-publish');
+    await shop.undo('Subject.run', 'outbox-only');
+    await shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(original);
   });
 

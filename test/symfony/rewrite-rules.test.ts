@@ -249,8 +249,8 @@ describe('a queued mail', () => {
       expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
       expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
       expect(shop.read('Subject')).toContain('storeOnly([OrderPaid::class]');
-      shop.undo('Subject.run', 'outbox-only');
-      shop.undo('Subject.run', 'dual-publish');
+      await shop.undo('Subject.run', 'outbox-only');
+      await shop.undo('Subject.run', 'dual-publish');
       expect(shop.read('Subject')).toBe(before);
     },
   );

@@ -18,7 +18,7 @@ describe('each shape of a Symfony handler', () => {
       await expect(shop.read(classOf(name))).toMatchFileSnapshot(path.join(fixtures, stage, `${classOf(name)}.php`));
     }
     for (const { stage, files } of states) {
-      shop.undo(name, stage);
+      await shop.undo(name, stage);
       expect(shop.files()).toEqual(files);
     }
   });
@@ -42,8 +42,8 @@ describe.each([
         expect((await styled.rewrite(name, stage)).reasons).toEqual([]);
         expect(styled.read(classOf(name))).toBe(convert(plain.read(classOf(name))));
       }
-      styled.undo(name, 'outbox-only');
-      styled.undo(name, 'dual-publish');
+      await styled.undo(name, 'outbox-only');
+      await styled.undo(name, 'dual-publish');
       expect(styled.files()).toEqual(original);
     },
   );
@@ -57,11 +57,11 @@ describe('undo', () => {
     await shop.rewrite('TwoHandlers.place', 'dual-publish');
     await alone.rewrite('TwoHandlers.place', 'dual-publish');
 
-    shop.undo('TwoHandlers.run', 'dual-publish');
+    await shop.undo('TwoHandlers.run', 'dual-publish');
     expect(shop.read('TwoHandlers')).toBe(alone.read('TwoHandlers'));
     expect(shop.files().has('src/Outbox/Routes/OrderPaidRoute.php')).toBe(true);
 
-    shop.undo('TwoHandlers.place', 'dual-publish');
+    await shop.undo('TwoHandlers.place', 'dual-publish');
     expect(shop.files()).toEqual(original);
   });
 
@@ -71,10 +71,10 @@ describe('undo', () => {
     expect((await shop.rewrite(name, 'dual-publish')).reasons).toEqual([]);
     expect((await shop.rewrite(name, 'inbox')).reasons).toEqual([]);
     expect(shop.read('PublishingConsumer').match(/->(?:store|dualPublish)\(/g)).toHaveLength(1);
-    expect(() => shop.undo(name, 'dual-publish')).toThrow(/has changed since/);
+    await expect(shop.undo(name, 'dual-publish')).rejects.toThrow(/has changed since/);
 
-    shop.undo(name, 'inbox');
-    shop.undo(name, 'dual-publish');
+    await shop.undo(name, 'inbox');
+    await shop.undo(name, 'dual-publish');
     expect(shop.files()).toEqual(original);
   });
 
@@ -84,7 +84,7 @@ describe('undo', () => {
     await shop.rewrite('ClassicConstructor.run', 'dual-publish', { form: 'explicit' });
     await shop.rewrite('ClassicConstructor.run', 'outbox-only');
 
-    shop.undo('CaughtSend.run', 'dual-publish');
+    await shop.undo('CaughtSend.run', 'dual-publish');
 
     expect(shop.files().has('src/Outbox/Routes/OrderPaidRoute.php')).toBe(true);
   });
@@ -100,11 +100,11 @@ describe('undo', () => {
     await shop.rewrite('Direct.run', 'outbox-only');
     edit('final class', '/** Places orders. */\nfinal class');
     edit('DelayStamp(1000)', 'DelayStamp(2000)');
-    expect(() => shop.undo('Direct.run', 'outbox-only')).toThrow(/has changed since the rewrite/);
+    await expect(shop.undo('Direct.run', 'outbox-only')).rejects.toThrow(/has changed since the rewrite/);
 
     edit('DelayStamp(2000)', 'DelayStamp(1000)');
-    shop.undo('Direct.run', 'outbox-only');
-    shop.undo('Direct.run', 'dual-publish');
+    await shop.undo('Direct.run', 'outbox-only');
+    await shop.undo('Direct.run', 'dual-publish');
     expect(shop.read('Direct')).toBe(original.replace('final class', '/** Places orders. */\nfinal class'));
   });
 });

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { analyse } from '../../src/analysis/analyse.js';
+import { analyseState } from '../../src/analysis/recent.js';
 import type { Config } from '../../src/core/config.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/execute.js';
 import { findingsOfHandler } from '../../src/rewrite/planner.js';
@@ -11,6 +11,7 @@ import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { diskSink, type Change } from '../../src/workspace/sink.js';
 import type { Workspace } from '../../src/workspace/workspace.js';
+import { analysingOnce } from '../analyse-once.js';
 import { readTree, root } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import type { RewriteWishes } from '../../src/rewrite/engine/context.js';
@@ -57,9 +58,13 @@ export class Shop {
   }
 
   /** Plans and verifies a rewrite, and writes it with its undo record. */
-  async rewrite(name: string, to: Target, wishes: RewriteWishes = {}): Promise<Prepared> {
+  rewrite(name: string, to: Target, wishes: RewriteWishes = {}): Promise<Prepared> {
+    return analysingOnce(() => this.rewriteNow(name, to, wishes));
+  }
+
+  private async rewriteNow(name: string, to: Target, wishes: RewriteWishes): Promise<Prepared> {
     const { workspace, config } = this.open();
-    const analysis = analyse(workspace, config);
+    const analysis = analyseState('current', workspace, config);
     const input = { workspace, config, analysis };
     const subscriber = analysis.result.subscribers.find((each) => each.name === name);
     const finding = analysis.result.findings.find(({ handler }) => handler.name === name);
@@ -76,12 +81,14 @@ export class Shop {
     return prepared;
   }
 
-  undo(name: string, stage: Target): void {
-    const { workspace, config } = this.open();
-    const plan = prepareUndo(workspace, config, name, [stage]);
-    const [reason] = verifyUndo(workspace, config, plan).reasons;
-    if (reason !== undefined) throw new Error(reason.message);
-    this.write(plan.changes);
+  undo(name: string, stage: Target): Promise<void> {
+    return analysingOnce(() => {
+      const { workspace, config } = this.open();
+      const plan = prepareUndo(workspace, config, name, [stage]);
+      const [reason] = verifyUndo(workspace, config, plan).reasons;
+      if (reason !== undefined) throw new Error(reason.message);
+      this.write(plan.changes);
+    });
   }
 
   write(changes: readonly Change[]): void {

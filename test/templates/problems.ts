@@ -3,8 +3,9 @@ import ts from 'typescript';
 
 const repository = path.resolve(import.meta.dirname, '../..');
 
-/** The typings of packages are most of a program, so they are parsed once. */
-const typings = new Map<string, ts.SourceFile | undefined>();
+/** The typings of packages are most of a program, so a worker parses them once for all its test files. */
+const shared = globalThis as { parsedTypings?: Map<string, ts.SourceFile | undefined> };
+const typings = (shared.parsedTypings ??= new Map());
 
 export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
   const host = ts.createCompilerHost(options);

@@ -1,3 +1,4 @@
+import { keepingAnalyses } from '../../analysis/recent.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
@@ -55,9 +56,11 @@ export async function undoChange(
   stages: readonly string[],
 ): Promise<ExitCode> {
   context.out.progress('Preparing and checking the undo…');
-  const plan = prepareUndo(context.workspace, context.config, wanted, stages);
+  const [plan, verification] = await keepingAnalyses(() => {
+    const prepared = prepareUndo(context.workspace, context.config, wanted, stages);
+    return [prepared, verifyUndo(context.workspace, context.config, prepared)] as const;
+  });
   const { record } = plan;
-  const verification = verifyUndo(context.workspace, context.config, plan);
   context.out.progress(null);
   if (verification.reasons.length > 0)
     return report(context, options, { outcome: refused(verification.reasons), notes: [] });

@@ -1,5 +1,6 @@
 import { lostCalls } from '../../editing/lost-calls.js';
 import { analyseState } from '../../analysis/recent.js';
+import { oncePerFileText } from '../../core/memo.js';
 import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
 import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
@@ -7,10 +8,13 @@ import { checkTypes, syntaxErrors } from '../../editing/types-check.js';
 import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
 import { compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';
 
+/** The rewrites of several handlers add the same generated files. */
+const syntaxErrorsOf = oncePerFileText((text, file) => syntaxErrors(parse(file, text)));
+
 /** Verifies a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
 export function verifyTypescript(input: VerificationInput): Verification {
   for (const { file, after } of input.changes) {
-    const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrors(parse(file, after));
+    const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrorsOf(file, after);
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
   const lost = input.changes

@@ -1,4 +1,4 @@
-import { analyse } from '../../../analysis/analyse.js';
+import { analyseState } from '../../../analysis/recent.js';
 import type { Config, ServiceConfig } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
 import { shortName } from '../../../ir/php.js';
@@ -125,7 +125,7 @@ function unusedRoutes(workspace: Workspace, config: Config, service: ServiceConf
   const routes = readSymfonyRoutes(workspace, service);
   if (routes.length === 0) return new Set();
   const project = new PhpProject(workspace, service.root);
-  const { findings, stored = [] } = analyse(workspace, config).result;
+  const { findings, stored = [] } = analyseState('proposed', workspace, config).result;
   const texts = ['->dualPublish(', '->storeOnly(', '->publishThrough(', '->publishWith(']
     .flatMap((call) => project.sourcesMentioning(call))
     .filter(({ path }) => !isInFolder(path, service.outbox))

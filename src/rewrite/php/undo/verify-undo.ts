@@ -1,5 +1,5 @@
 import { isMail } from '../../../core/finding.js';
-import { analyse } from '../../../analysis/analyse.js';
+import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { changed, type UndoVerification } from '../../engine/verification.js';
@@ -15,7 +15,10 @@ export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, r
   });
   const { problem, isLinted } = checkSyntax(changes);
   if (problem !== null) return refused(problem.code, problem.message);
-  const scans = { before: analyse(workspace, config), after: analyse(changed(workspace, changes), config) };
+  const scans = {
+    before: analyseState('current', workspace, config),
+    after: analyseState('proposed', changed(workspace, changes), config),
+  };
   const differs = compareUndo(scans, record, 'follow') ?? findUncapturedHandler(scans, changed(workspace, changes));
   return differs === null ? { reasons: [], typesChecked: isLinted } : refused('scan-differs', differs);
 }

@@ -1,4 +1,4 @@
-import { analyse } from '../../../analysis/analyse.js';
+import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -25,7 +25,7 @@ export function placesInScopes(
     .filter((scope) => !isUndone(scope))
     .flatMap(workOf);
   if (callbacks.length === 0) return new Set();
-  const input = { workspace, config, analysis: analyse(workspace, config) };
+  const input = { workspace, config, analysis: analyseState('current', workspace, config) };
   return new Set(
     callbacks.flatMap((callback) => [...reachedFrom(callback, contextFor(input, fileOf(callback), {}))]).map(placeOf),
   );
@@ -49,7 +49,7 @@ export function placesOfNotedSends(
   const kept = others.filter(({ stage }) => stage === keptStage);
   if (![undone, ...kept].flatMap(({ files }) => files).some(({ patch }) => patch.includes('noteSend('))) return [];
   const project = projectOf(workspace);
-  return analyse(workspace, config).result.findings.flatMap(({ handler, stage, publish }) => {
+  return analyseState('current', workspace, config).result.findings.flatMap(({ handler, stage, publish }) => {
     const isOther = stage === 'dual-publish' && (handler.file !== undone.file || handler.name !== undone.name);
     const source = isOther && publish.path.length > 0 ? project.source(publish.span.file) : null;
     const call = source === null ? null : findCall(source, publish.span);
