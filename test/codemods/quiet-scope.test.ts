@@ -364,7 +364,7 @@ describe('a failed send in a service with middleware', () => {
   });
 });
 
-it('commits the update of a row of unknown origin before an outside call', async () => {
+it.each(['update', 'addOwner'])('commits %s on a row of unknown origin before an outside call', async (method) => {
   const source = `const { Sequelize } = require('sequelize');
 const { Queue } = require('bullmq');
 const axios = require('axios');
@@ -372,7 +372,7 @@ const sequelize = new Sequelize('postgres://localhost/library');
 const Loan = sequelize.define('Loan', {});
 const queue = new Queue('loans');
 async function register(card) {
-  await card.update({ used: true });
+  await card.${method}({ used: true });
   await axios.post('/cards');
   await Loan.create({});
 }

@@ -32,6 +32,8 @@ export interface Commits {
   readonly writes: readonly QueryStep[];
   /** The steps that must find the earlier writes committed. */
   readonly barriers: readonly Step[];
+  /** The steps that get a commit only because an unresolved call before them may have written. */
+  readonly afterUnseen: readonly Step[];
   /** The statements that get `await commitSoFar()` before them. */
   readonly places: readonly Level[];
   /** The barriers before which no commit fits. */
@@ -50,7 +52,19 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
   const barriers: Step[] = [];
   const places: Closer[] = [];
   const stuck: Step[] = [];
-  for (const step of steps.filter((each) => isBarrier(state, sends, each))) {
+  const stillOpen = (earlier: readonly Step[], step: Step): readonly Step[] => {
+    const sent = sends.filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step));
+    return earlier.filter((each) => {
+      // A commit that was placed for a step stands before it, and a send commits in its own step.
+      const closers = [
+        ...places.filter((place) => place.step !== each),
+        ...sent.map(({ step }) => ({ level: step, step })),
+      ];
+      return !closers.some((closer) => closes(state, closer, each, step));
+    });
+  };
+  const observable = steps.filter((each) => isBarrier(state, sends, each));
+  for (const step of observable) {
     // A send that the code does not wait for is still under way, and a deferred one has not begun.
     const pending = sends.filter(
       (send) =>
@@ -61,13 +75,7 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
     );
     if (earlier.length === 0) continue;
     barriers.push(step);
-    const closers = [
-      ...places,
-      ...sends
-        .filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step))
-        .map(({ step }) => ({ level: step, step })),
-    ];
-    const open = earlier.filter((each) => !closers.some((closer) => closes(state, closer, each, step)));
+    const open = stillOpen(earlier, step);
     // The run time commits before a transaction of the code's own.
     if (open.length === 0 || isQuery(step)) continue;
     const level = findPlace(state, step, open);
@@ -87,7 +95,31 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
       tied.length === 0 && pending !== undefined && precedes(steps, pending, write) && runsWith(pending, write);
     if (!isCommitted && writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
   }
-  return { holds, writes, barriers, stuck, places: places.map(({ level }) => level) };
+  const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
+  const afterUnseen: Step[] = [];
+  for (const step of observable.filter((each) => !isQuery(each))) {
+    const earlier = unseen.filter((each) => precedes(steps, each, step) && !isHeldByCode(state, each, step));
+    const open = stillOpen(earlier, step);
+    const level = open.length === 0 ? undefined : findPlace(state, step, open);
+    if (level === undefined) continue;
+    places.push({ level, step });
+    afterUnseen.push(step);
+  }
+  return { holds, writes, barriers, afterUnseen, stuck, places: places.map(({ level }) => level) };
+}
+
+/** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */
+function mayWriteUnseen({ code }: PlanState, step: Step): boolean {
+  if (step.kind !== 'external' || step.role !== 'other') return false;
+  return (step.parts ?? [step.node]).some((call) => {
+    const callee = code.resolved(call)?.callee;
+    // The analysis names the module 'database' for a row whose model it has lost track of.
+    const isUnresolved =
+      callee?.kind === 'unknown'
+        ? callee.isOfLanguage !== true
+        : callee?.kind === 'external' && callee.module === 'database';
+    return isUnresolved && ['awaited', 'returned'].includes(useOf(call).kind);
+  });
 }
 
 /** In one transaction, PostgreSQL gives all rows the same `now()`. Returns the earlier inserts that a write would tie with. */

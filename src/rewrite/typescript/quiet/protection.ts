@@ -40,6 +40,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     !writes.includes(write) && !isInFailurePath(write) && events.some(({ step }) => precedes(steps, write, step));
   const isSplit =
     indexOf(steps).writes.all.some(isLoose) ||
+    commits.afterUnseen.some((barrier) => events.some(({ step }) => precedes(steps, barrier, step))) ||
     barriers.some((barrier) =>
       events.some(({ step }) => precedes(steps, barrier, step) && !followsSend(state, sends, barrier)),
     ) ||
