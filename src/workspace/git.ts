@@ -50,11 +50,6 @@ export async function isRepository(cwd: string): Promise<boolean> {
   }
 }
 
-/** Whether one of the files has changes that are not committed; without files, whether anything in the work tree has. */
-export async function isDirty(cwd: string, files: readonly string[] = []): Promise<boolean> {
-  return (await dirtyFiles(cwd, files)).length > 0;
-}
-
 /** The files with uncommitted changes, relative to the repository's root. Without `files`, the whole work tree is checked. */
 export async function dirtyFiles(cwd: string, files: readonly string[] = []): Promise<readonly string[]> {
   const flags = ['--porcelain', '-z', '--no-renames', '--untracked-files=all'];

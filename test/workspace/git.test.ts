@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { commit, createBranch, currentBranch, fileAt, head, isDirty, isRepository } from '../../src/workspace/git.js';
+import { commit, createBranch, currentBranch, dirtyFiles, fileAt, head, isRepository } from '../../src/workspace/git.js';
 import { temporaryProject } from '../project.js';
 
 function repository(files: Readonly<Record<string, string>>): string {
@@ -26,11 +26,8 @@ test('commits exactly the files given, whatever else is staged or changed', asyn
   const root = repository({ 'a.ts': '1', 'b.ts': '1', 'c.ts': '1' });
   for (const file of ['a.ts', 'b.ts', 'new file.ts']) writeFileSync(path.join(root, file), '2');
   execFileSync('git', ['add', 'b.ts'], { cwd: root });
-  expect([await isDirty(root), await isDirty(root, ['c.ts']), await isDirty(root, ['new file.ts'])]).toEqual([
-    true,
-    false,
-    true,
-  ]);
+  expect(await dirtyFiles(root)).toEqual(['a.ts', 'b.ts', 'new file.ts']);
+  expect([await dirtyFiles(root, ['c.ts']), await dirtyFiles(root, ['new file.ts'])]).toEqual([[], ['new file.ts'],  ]);
   const before = await head(root);
   const message = 'orders: store \'order.placed\'\n\n$(touch owned) `touch owned` "quoted"; touch owned';
   const hash = await commit(root, ['a.ts', 'new file.ts'], message);
@@ -39,7 +36,7 @@ test('commits exactly the files given, whatever else is staged or changed', asyn
   expect(
     execFileSync('git', ['show', '--format=%B', '--name-only', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim(),
   ).toBe(`${message}\n\n\na.ts\nnew file.ts`);
-  expect(await isDirty(root, ['b.ts'])).toBe(true);
+  expect(await dirtyFiles(root, ['b.ts'])).toEqual(['b.ts']);
   expect(existsSync(path.join(root, 'owned'))).toBe(false);
 });
 
@@ -47,7 +44,7 @@ test('a name with stars or a dash means itself', async () => {
   const root = repository({ 'a.ts': '1', 'b.ts': '1' });
   for (const file of ['*.ts', 'b.ts', '--amend']) writeFileSync(path.join(root, file), '2');
   await commit(root, ['*.ts', '--amend'], 'stars');
-  expect(await isDirty(root, ['b.ts'])).toBe(true);
+  expect(await dirtyFiles(root, ['b.ts'])).toEqual(['b.ts']);
   expect(await fileAt(root, 'HEAD', '*.ts')).toBe('2');
   expect(await fileAt(root, 'HEAD~1', '*.ts')).toBeNull();
   expect(await fileAt(root, '--output=x', 'b.ts')).toBeNull();

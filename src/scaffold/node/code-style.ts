@@ -29,6 +29,7 @@ export interface CodeStyle extends ImportStyle {
   readonly hasPostgresJs?: boolean;
 }
 
+/** @internal For tests that render code without a project. */
 export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'single' };
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */

@@ -20,6 +20,7 @@ const PUBLISHERS: Partial<Record<LibraryType, Publisher>> = {
   'enqueue-producer': { bus: 'enqueue', methods: ['send'], destination: [] },
 };
 
+/** @internal For the scripts that write the manual's tables. */
 export const BROKER_BUSES: ReadonlySet<string> = new Set(Object.values(PUBLISHERS).map(({ bus }) => bus));
 
 export const BROKER_METHODS: readonly string[] = Object.values(PUBLISHERS).flatMap(({ methods }) => methods);
