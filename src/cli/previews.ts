@@ -2,7 +2,7 @@ import type { Analysis } from '../analysis/analysis.js';
 import type { Subscriber } from '../core/finding.js';
 import { getOrMake, oncePerObject } from '../core/memo.js';
 import { phaseCounter } from '../core/progress.js';
-import type { RewriteVerdict } from '../report/json.js';
+import type { RewriteVerdict } from '../plan/checklist.js';
 import type { CommandContext } from './context.js';
 import { createInboxPreview, createPreview, type PreviewOf } from './explain/preview.js';
 import { progressPrinter } from './progress-line.js';

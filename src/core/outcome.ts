@@ -82,3 +82,7 @@ export interface ChangeOutcome {
   /** Unified diff that `git apply` takes. */
   readonly patch: string;
 }
+
+export function refused(reasons: readonly Reason[]): ChangeOutcome {
+  return { outcome: 'refused', reasons, files: [], patch: '' };
+}

@@ -45,3 +45,8 @@ export function lineAt(lineStarts: readonly number[], offset: number): number {
   }
   return low;
 }
+
+/** Returns the 1-based line of an offset in a text. */
+export function lineIn(text: string, offset: number): number {
+  return text.slice(0, offset).split('\n').length;
+}

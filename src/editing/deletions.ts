@@ -1,10 +1,6 @@
 import type { Edit } from '../core/edit.js';
 import type { ts } from '../core/typescript.js';
-
-interface Range {
-  readonly start: number;
-  readonly end: number;
-}
+import type { Range } from '../ir/facts.js';
 
 /** Joins deletions that overlap, such as two statements that each take the blank line between them. */
 export function mergeDeletions(edits: readonly Edit[]): readonly Edit[] {

@@ -1,15 +1,9 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { isObject, toObject, type JsonObject } from '../workspace/json.js';
+import { isObject, manifestIn, toObject, type JsonObject } from '../workspace/json.js';
 import { packageRoot } from '../workspace/package.js';
-import {
-  findIn,
-  manifestIn,
-  prettierCodeConfigs,
-  prettierDataConfigs,
-  prettierFolders,
-} from '../workspace/style-tools.js';
+import { findIn, prettierCodeConfigs, prettierDataConfigs, prettierFolders } from '../workspace/style-tools.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { readStaticConfig } from './static-config.js';
 

@@ -23,3 +23,13 @@ export function fromJson(file: string, bytes: Buffer): Reading | null {
     return null;
   }
 }
+
+/** In characters. A larger file is data or generated code. */
+const LARGEST_SOURCE = 1_500_000;
+
+/** Returns the reading of a file that is too large to parse, or null. */
+export function skipIfTooLarge(file: string, { length }: string): Reading | null {
+  if (length <= LARGEST_SOURCE) return null;
+  const message = `'${file}' has ${length} characters: passed over as generated code.`;
+  return { skipped: { file, reason: 'too-large', message } };
+}

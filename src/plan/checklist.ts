@@ -16,12 +16,14 @@ import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
 import { isAtRest, lacksRecovery, SECOND_HALF } from './recovery.js';
 
-/** Whether the next rewrite of a handler is possible. */
+/** Whether the next rewrite of a handler is possible, and why not. */
 export interface RewriteVerdict {
-  readonly protection?: Protection | undefined;
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
+  /** With no reasons, answers to these are all that is missing. */
   readonly questions?: readonly Question[];
+  /** What a crash can leave after the rewrite to dual-publish. */
+  readonly protection?: Protection | undefined;
 }
 
 export interface ChecklistInput {

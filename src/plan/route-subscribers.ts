@@ -1,10 +1,11 @@
 // Who may get the relay's copy of a message. The gates of `status`, the cut-over and `relay` all go by this rule.
 import type { ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
+import { shortName } from '../ir/php.js';
 import { readRouteFiles, toRouteEntry } from '../scaffold/node/captured-routes.js';
 import { readCodeFile } from '../scaffold/common/language.js';
 import { readRoutes, type RouteEntry } from '../scaffold/node/routes.js';
-import { readSymfonyRoutes, shortName } from '../scaffold/symfony/whitelist.js';
+import { readSymfonyRoutes } from '../scaffold/symfony/whitelist.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { isSubscription, queueBuses } from './subscriptions.js';
 

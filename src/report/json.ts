@@ -1,20 +1,10 @@
 import type { Finding, SafePublish, Subscriber } from '../core/finding.js';
 import type { OutboxPlace, OutboxSeen } from '../core/outbox.js';
-import type { Protection, Question, Reason } from '../core/outcome.js';
 import type { CallSite } from '../core/place.js';
 import { passedOver, type ScanResult } from '../core/report.js';
 import { stackSentence } from '../core/stacks.js';
 import { isOneOff, splitOneOffs } from '../core/one-off.js';
-
-/** Whether a finding can be rewritten, and why not. */
-export interface RewriteVerdict {
-  readonly possible: boolean;
-  readonly reasons: readonly Reason[];
-  /** With no reasons, answers to these are all that is missing. */
-  readonly questions?: readonly Question[];
-  /** What a crash can leave after the rewrite to dual-publish. */
-  readonly protection?: Protection | undefined;
-}
+import type { RewriteVerdict } from '../plan/checklist.js';
 
 export type RewriteOf = (finding: Finding) => RewriteVerdict;
 

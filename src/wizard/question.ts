@@ -1,5 +1,6 @@
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Target } from '../plan/next.js';
+import type { Database } from '../workspace/data-source.js';
 
 /** One question, as data. */
 export interface Question {
@@ -25,6 +26,13 @@ export interface Asker {
 }
 
 export const BACK: Choice = { value: 'back', label: 'Back' };
+
+export const DATABASES: readonly { readonly value: Database; readonly label: string }[] = [
+  { value: 'postgresql', label: 'PostgreSQL' },
+  { value: 'mysql', label: 'MySQL' },
+  { value: 'mariadb', label: 'MariaDB' },
+  { value: 'sqlite', label: 'SQLite' },
+];
 
 /** Returns a command as a person would type it. */
 export function commandLine({ args }: Pick<Target, 'args'>): string {

@@ -1,4 +1,5 @@
 import type { Step, StepId } from '../plan/next.js';
+import { DATABASES } from './question.js';
 import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
 
@@ -85,13 +86,6 @@ async function ciTask({ asker }: Session, { ci }: ProjectView): Promise<readonly
     ci === 'ask' ? await asker.choose({ message: 'Which CI should fail on a new dual write?', choices }) : ci;
   return provider === 'none' ? [] : [{ title: 'Add the CI job', args: ['ci', '--provider', provider, '--write'] }];
 }
-
-const DATABASES = [
-  { value: 'postgresql', label: 'PostgreSQL' },
-  { value: 'mysql', label: 'MySQL' },
-  { value: 'mariadb', label: 'MariaDB' },
-  { value: 'sqlite', label: 'SQLite' },
-];
 
 const chosenDatabases = new WeakMap<Session, Map<string, string>>();
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { ConfigError } from '../core/errors.js';
 import { listFolder } from './folder.js';
-import { parseLooseJson, toObject } from './json.js';
+import { readObject } from './json.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
 
@@ -19,7 +19,7 @@ export function readKeptAnswers(workspace: Workspace): Readonly<Record<string, s
   const files = listFolder(workspace.root, FOLDER).filter((file) => file.endsWith('.json'));
   return Object.fromEntries(
     files.map((file) => {
-      const { id, value } = toObject(parseLooseJson(workspace.read(file) ?? ''));
+      const { id, value } = readObject(workspace, file);
       if (typeof id === 'string' && typeof value === 'string') return [id, value];
       throw new ConfigError(`'${file}' is not an answer: expected an object with the strings 'id' and 'value'.`, {
         code: 'answer-invalid',

@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
+import { lineIn, type Place } from '../core/place.js';
 import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
@@ -47,12 +48,12 @@ export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Se
 }
 
 /** Returns the first place where a service opens a scope, or null. */
-export function findScope(workspace: Workspace, service: Service): Use | null {
+export function findScope(workspace: Workspace, service: Service): Place | null {
   return findUse(workspace, service, SCOPE);
 }
 
 /** Returns where a service that calls `joinPool` leaves the result of Drizzle's `withReplicas` out, or null. */
-export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: ServiceConfig): Use | null => {
+export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: ServiceConfig): Place | null => {
   const maker = { ...service, root: sharedPoolOf(workspace, service) ?? service.root };
   const found = service.orm === 'drizzle' ? findUse(workspace, maker, UNJOINED_ROUTER) : null;
   return found !== null && findUse(workspace, maker, JOIN) !== null ? found : null;
@@ -65,12 +66,7 @@ export const hasOnlyMongooseClient = oncePerPair((workspace: Workspace, { orm }:
   return orm === 'mongoose' && !workspace.files().some(makesClient);
 });
 
-interface Use {
-  readonly file: string;
-  readonly line: number;
-}
-
-function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Service, pattern: RegExp): Use | null {
+function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Service, pattern: RegExp): Place | null {
   for (const file of workspace.files()) {
     if (
       !/\.[cm]?[jt]sx?$/.test(file) ||
@@ -82,7 +78,7 @@ function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Servi
       continue;
     const text = workspace.read(file) ?? '';
     const found = /joinPool|withReplicas|[wW]ith(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
-    if (found !== null) return { file, line: text.slice(0, found.index + found[0].length).split('\n').length };
+    if (found !== null) return { file, line: lineIn(text, found.index + found[0].length) };
   }
   return null;
 }

@@ -1,4 +1,7 @@
 import { applyEdits, format, modify, parse, type Edit, type JSONPath, type ParseError } from 'jsonc-parser';
+import { lineIn } from '../core/place.js';
+import { joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
 
 /** JSON as people write it in tsconfig files: comments and trailing commas. Null when it can't be read even so. */
 export function parseLooseJson(text: string): unknown {
@@ -18,7 +21,7 @@ export function lineOfError(text: string): number {
   const errors: ParseError[] = [];
   const json = withoutMark(text).trimEnd();
   parse(json, errors, { disallowComments: true });
-  return json.slice(0, errors[0]?.offset ?? 0).split('\n').length;
+  return lineIn(json, errors[0]?.offset ?? 0);
 }
 
 /** The text with a value at this path, or with one more item before the one that is there; all else stays as it is written. */
@@ -74,4 +77,13 @@ export function isObject(value: unknown): value is JsonObject {
 /** The strings of an array; none when the value is something else. */
 export function toStrings(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item): item is string => typeof item === 'string') : [];
+}
+
+/** Returns the object in a JSON file, or an empty one if the file is missing or broken. */
+export function readObject(workspace: Pick<Workspace, 'read'>, file: string): JsonObject {
+  return toObject(parseLooseJson(workspace.read(file) ?? ''));
+}
+
+export function manifestIn(workspace: Pick<Workspace, 'read'>, folder: string): JsonObject {
+  return readObject(workspace, joinPath(folder, 'package.json'));
 }

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
 import { defaultConfig } from './config.js';
-import { parseLooseJson, toObject } from './json.js';
+import { manifestIn, toObject } from './json.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { findManifests, type Manifest } from './manifests.js';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
@@ -72,7 +72,7 @@ function findRegistryDependency(workspace: Workspace, service: ServiceConfig, fi
     const key = `${root}:${String(installed === null)}`;
     if (seen.has(key)) return null;
     seen.add(key);
-    const { dependencies, devDependencies } = readManifest(workspace, root);
+    const { dependencies, devDependencies } = manifestIn(workspace, root);
     const ranges = { ...toObject(devDependencies), ...toObject(dependencies) };
     for (const { name, root: next } of manifests) {
       const range = ranges[name ?? ''];
@@ -92,12 +92,8 @@ function isLinked(workspace: Workspace, root: string, range: string): boolean {
     .concat('.')
     .some(
       (folder) =>
-        readManifest(workspace, folder)['workspaces'] !== undefined ||
+        manifestIn(workspace, folder)['workspaces'] !== undefined ||
         workspace.read(joinPath(folder, 'lerna.json')) !== null,
     );
-  return isMember && (range === '*' || range.replace(/^(?:[\^~]|>=)/, '') === readManifest(workspace, root)['version']);
-}
-
-export function readManifest(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
-  return toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  return isMember && (range === '*' || range.replace(/^(?:[\^~]|>=)/, '') === manifestIn(workspace, root)['version']);
 }

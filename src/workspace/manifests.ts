@@ -1,6 +1,6 @@
 import { oncePerObject, oncePerText } from '../core/memo.js';
 import type { SkippedFile } from '../core/report.js';
-import { isObject, lineOfError, parseLooseJson, toObject } from './json.js';
+import { isObject, lineOfError, parseLooseJson, readObject, toObject } from './json.js';
 import { joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
@@ -79,7 +79,7 @@ const monorepoFolder = /^(?:apps|services|packages)\/([^/]+)\/tsconfig(?:\.app)?
 
 /** Applications that the root's nest-cli.json names, those that are gone left out; without it, folders under apps/, services/ and packages/ with a tsconfig. */
 export function findNestProjects(workspace: Workspace): readonly NestProject[] {
-  const projects = toObject(parseLooseJson(workspace.read('nest-cli.json') ?? ''))['projects'];
+  const projects = readObject(workspace, 'nest-cli.json')['projects'];
   if (isObject(projects)) {
     return Object.entries(projects).flatMap(([name, value]) => {
       const { root, sourceRoot, type } = toObject(value);

@@ -1,6 +1,6 @@
 import { ormIds, type OrmId, type ServiceConfig } from '../core/config.js';
 import { findSpecifiers } from '../core/import-specifiers.js';
-import { parseLooseJson, toObject } from './json.js';
+import { readObject } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { ormPackages } from './stacks.js';
 import { filesIn, type Workspace } from './workspace.js';
@@ -33,7 +33,7 @@ export function detectOrm(
 ): OrmId | null {
   const { candidates, drivers } = declaredOrms(dependencies);
   if (candidates.length + drivers.length < 2) return candidates[0] ?? null;
-  const record = toObject(parseLooseJson(workspace.read(joinPath(outbox, '.generated.json')) ?? ''));
+  const record = readObject(workspace, joinPath(outbox, '.generated.json'));
   const recorded = [...candidates, ...drivers].find((id) => id === record['orm']);
   if (recorded !== undefined) return recorded;
   const mostImported = (ids: readonly OrmId[], folders: readonly string[]): OrmId | undefined => {

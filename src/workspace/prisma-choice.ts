@@ -1,4 +1,4 @@
-import { parseLooseJson, toObject } from './json.js';
+import { manifestIn } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
@@ -21,7 +21,7 @@ export function narrowSchemas(workspace: Workspace, root: string, schemas: reado
       return written.filter((model) => models.has(model)).length;
     };
   };
-  const { scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const { scripts } = manifestIn(workspace, root);
   const named = [...JSON.stringify(scripts ?? {}).matchAll(/--schema[= ]+[\\"']*([^\s\\"']+)/g)].map(([, file = '']) =>
     joinPath(root, file),
   );

@@ -3,7 +3,7 @@
 import path from 'node:path';
 import { shellWord } from '../core/invocation.js';
 import type { ServiceConfig } from '../core/config.js';
-import { parseLooseJson, toObject } from './json.js';
+import { readObject, toObject } from './json.js';
 import { foldersUp, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 import { hasPackageFile, packageRoot, readPackageFile, runtimeSources } from './package.js';
@@ -28,7 +28,7 @@ export function hasFirstPackage(
   service: Pick<ServiceConfig, 'root' | 'runtime'>,
 ): boolean {
   if (!usesPackage(service)) return false;
-  const read = (folder: string, file: string) => toObject(parseLooseJson(workspace.read(joinPath(folder, file)) ?? ''));
+  const read = (folder: string, file: string) => readObject(workspace, joinPath(folder, file));
   const folders = foldersUp(service.root);
   const version = [
     ...folders.map((folder) => read(folder, `node_modules/${packageName}/package.json`)['version']),

@@ -3,7 +3,7 @@ import { composerDatabase, composerPackages, findComposerManifests, phpBusPackag
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
-import { parseLooseJson, toObject, toStrings } from './json.js';
+import { manifestIn, readObject, toObject, toStrings } from './json.js';
 import { declaredOrms, detectOrm } from './orm.js';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
 import { namedDatabase } from './compose.js';
@@ -138,7 +138,7 @@ function isDoctrineProject(workspace: Workspace, root: string): boolean {
 
 /** Returns the top folder of the file that `npm start` or `main` names, if that folder holds sources. */
 function entryFolder(workspace: Workspace, root: string): string | null {
-  const { main, scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const { main, scripts } = manifestIn(workspace, root);
   const start = String(toObject(scripts)['start']);
   const started =
     /\b(?:node|nodemon|tsx|ts-node)\s+(?:(?:-r|--require|--import|--loader|--env-file)\s+\S+\s+|--\S+\s+)*([\w.][\w./-]*)/.exec(
@@ -315,7 +315,7 @@ function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest):
   const hasOrm = (names: Iterable<string>): boolean =>
     [...names].some((name) => Object.values(ormPackages).flat().includes(name));
   if (root === '.' || hasOrm(dependencies)) return dependencies;
-  const { devDependencies } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const { devDependencies } = manifestIn(workspace, root);
   const manifests = inheritingManifests(workspace);
   const sources = [
     ...manifests.filter(({ name }) => name !== null && name in toObject(devDependencies)),
@@ -423,9 +423,9 @@ function includedFolders(workspace: Workspace, root: string, globs: readonly str
 
 /** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or include, a folder with the usual name, else the root. */
 export function sourceFolder(workspace: Workspace, root: string): string {
-  const nest = toObject(parseLooseJson(workspace.read(joinPath(root, 'nest-cli.json')) ?? ''));
+  const nest = readObject(workspace, joinPath(root, 'nest-cli.json'));
   const project = findNestProjects(workspace).find((item) => item.root === root);
-  const compiler = toObject(parseLooseJson(workspace.read(joinPath(root, 'tsconfig.json')) ?? ''));
+  const compiler = readObject(workspace, joinPath(root, 'tsconfig.json'));
   const named = [
     nest['sourceRoot'],
     toObject(compiler['compilerOptions'])['rootDir'],

@@ -1,6 +1,6 @@
 // The Node code that projects get. A name such as `relay/rows.ts` is looked up among the team's templates, in the run time,
 // and among the files that only the flat layout has.
-import { parseLooseJson, toObject } from './json.js';
+import { readObject, toObject } from './json.js';
 import { isSettingsFile } from './layout.js';
 import { hasPackageFile, isInLibrary, runtimeSources } from './package.js';
 import { foldersUp, joinPath } from './paths.js';
@@ -17,7 +17,7 @@ export function findShipped(name: string): string | null {
 export function findRuntimeAround(workspace: Pick<Workspace, 'read'>, file: string): string | null {
   if (isSettingsFile(file)) return null;
   if (isPackageSource(file)) return packagePlace.runtime;
-  const { services } = toObject(parseLooseJson(workspace.read('outboxify.json') ?? ''));
+  const { services } = readObject(workspace, 'outboxify.json');
   const stated = (Array.isArray(services) ? services : []).map((service) => toObject(service)['runtime']);
   const folder = foldersUp(joinPath(file, '..')).find((each) => /[/-]runtime$/.test(each) || stated.includes(each));
   if (folder === undefined) return null;

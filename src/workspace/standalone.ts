@@ -1,5 +1,5 @@
-import { parseLooseJson, toObject } from './json.js';
-import { isOfTests, joinPath } from './paths.js';
+import { manifestIn, toObject } from './json.js';
+import { isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** A library's `start` often only watches and compiles. */
@@ -9,7 +9,7 @@ const opensDatabase =
 
 /** Whether a package runs by itself: its `start` script runs code, and it opens a database connection of its own. */
 export function isStandalone(workspace: Workspace, root: string): boolean {
-  const { scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const { scripts } = manifestIn(workspace, root);
   const { start } = toObject(scripts);
   return typeof start === 'string' && runsCode.test(start) && hasOwnConnection(workspace, root);
 }

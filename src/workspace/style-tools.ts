@@ -1,4 +1,4 @@
-import { parseLooseJson, toObject, type JsonObject } from './json.js';
+import { manifestIn, toObject, type JsonObject } from './json.js';
 import { foldersUp, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
@@ -15,10 +15,6 @@ const eslintrcs = ['', '.js', '.cjs', '.json', '.yaml', '.yml'].map((end) => `.e
 export function findIn(workspace: Reader, folder: string, names: readonly string[]): string | null {
   const prefix = joinPath(folder) === '.' ? '' : `${joinPath(folder)}/`;
   return names.map((name) => prefix + name).find((file) => workspace.read(file) !== null) ?? null;
-}
-
-export function manifestIn(workspace: Reader, folder: string): JsonObject {
-  return toObject(parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''));
 }
 
 function dependsOn({ dependencies, devDependencies }: JsonObject, name: string): boolean {

@@ -2,6 +2,7 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation } from '../core/invocation.js';
 import { oncePerPair } from '../core/memo.js';
+import { lineIn } from '../core/place.js';
 import { readGenerated } from './generated.js';
 import { sharedPoolOf } from './shared-pools.js';
 import { isInFolder, isOfTests } from './paths.js';
@@ -55,7 +56,7 @@ function switchesIn(file: string, text: string): readonly TenantSwitch[] {
   if (!/query|\braw\b|execute|\bsql\b|knex|sequelize|Pool|changeUser/i.test(text)) return [];
   return (['schema', 'role'] as const).flatMap((kind) =>
     [...text.matchAll(kind === 'schema' ? SCHEMA_SWITCH : ROLE_SWITCH)].flatMap(({ 0: found, index }) => {
-      const line = text.slice(0, index).split('\n').length;
+      const line = lineIn(text, index);
       const code = text.split('\n')[line - 1] ?? '';
       const value = found + (/^[^\n`]*/.exec(text.slice(index + found.length))?.[0] ?? '');
       const isProse = /^.use/i.test(found) && !/query|raw|exec|sql/i.test(code);

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { runCommandLine as main } from '../../src/cli/main.js';
-import type { RewriteVerdict } from '../../src/report/json.js';
+import type { RewriteVerdict } from '../../src/plan/checklist.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, subscriberSource } from './project.js';

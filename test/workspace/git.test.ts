@@ -2,7 +2,15 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { commit, createBranch, currentBranch, dirtyFiles, fileAt, head, isRepository } from '../../src/workspace/git.js';
+import {
+  commit,
+  createBranch,
+  currentBranch,
+  dirtyFiles,
+  fileAt,
+  head,
+  isRepository,
+} from '../../src/workspace/git.js';
 import { temporaryProject } from '../project.js';
 
 function repository(files: Readonly<Record<string, string>>): string {
@@ -27,7 +35,7 @@ test('commits exactly the files given, whatever else is staged or changed', asyn
   for (const file of ['a.ts', 'b.ts', 'new file.ts']) writeFileSync(path.join(root, file), '2');
   execFileSync('git', ['add', 'b.ts'], { cwd: root });
   expect(await dirtyFiles(root)).toEqual(['a.ts', 'b.ts', 'new file.ts']);
-  expect([await dirtyFiles(root, ['c.ts']), await dirtyFiles(root, ['new file.ts'])]).toEqual([[], ['new file.ts'],  ]);
+  expect([await dirtyFiles(root, ['c.ts']), await dirtyFiles(root, ['new file.ts'])]).toEqual([[], ['new file.ts']]);
   const before = await head(root);
   const message = 'orders: store \'order.placed\'\n\n$(touch owned) `touch owned` "quoted"; touch owned';
   const hash = await commit(root, ['a.ts', 'new file.ts'], message);

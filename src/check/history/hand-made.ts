@@ -3,7 +3,7 @@ import type { Problem } from '../../core/problem.js';
 import type { OutboxQuery } from '../outboxes/queries.js';
 import { isState, snake, tableName } from '../outboxes/statement.js';
 import { outboxIndex } from '../schema/rules/outbox-index.js';
-import type { Dialect } from '../../sql/tables.js';
+import { isMysql, type Dialect } from '../../sql/tables.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { migrationReader, ROUNDS } from './check.js';
 import { isOurs, type Migration } from './follow.js';
@@ -133,7 +133,7 @@ function excludesPending(predicate: string): boolean {
 }
 
 function toProblem(table: ModelTable, { file, line, index }: Loss, dialect: Dialect): Problem {
-  const mark = dialect === 'mysql' || dialect === 'mariadb' ? '`' : '"';
+  const mark = isMysql(dialect) ? '`' : '"';
   const quote = (name: string): string => `${mark}${name}${mark}`;
   const isColumn = (word: string): boolean => table.columns.some(({ name }) => fold(name) === fold(word));
   const quoteColumns = (sql: string): string =>

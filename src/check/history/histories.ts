@@ -1,4 +1,5 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import { groupBy } from '../../core/group.js';
 import type { Dialect } from '../../sql/tables.js';
 import type { MigrationFile } from '../../tables/sources.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -130,14 +131,4 @@ function dialectOf(files: readonly MigrationFile[], database: Dialect | null): D
   const found = signs.find(([, sign]) => sign.test(text))?.[0] ?? null;
   // The driver serves both.
   return found === 'mysql' && database === 'mariadb' ? database : (found ?? database ?? 'postgresql');
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }

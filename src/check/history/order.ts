@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { MigrationFile } from '../../tables/sources.js';
-import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { readObject, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -61,7 +61,7 @@ function isBaseline({ file, text }: MigrationFile): boolean {
 
 /** Drizzle keeps the order in a journal. */
 function journalOf(workspace: Workspace, folder: string): ReadonlyMap<string, number> {
-  const entries = toObject(parseLooseJson(workspace.read(joinPath(folder, 'meta/_journal.json')) ?? ''))['entries'];
+  const entries = readObject(workspace, joinPath(folder, 'meta/_journal.json'))['entries'];
   return new Map(
     (Array.isArray(entries) ? entries : []).map((entry, index) => [String(toObject(entry)['tag']), index]),
   );

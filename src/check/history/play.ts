@@ -2,6 +2,7 @@ import type { Dialect } from '../../sql/tables.js';
 import { nothingBeside, withBeside, withoutNamed, type Beside } from '../../tables/beside.js';
 import {
   columnOf,
+  tableOf,
   type Change,
   type Column,
   type Index,
@@ -189,19 +190,7 @@ function renameTable(model: Model, { table: name, to }: Of<'rename-table'>): voi
 }
 
 function unknownTable(name: TableName, unknown: string, columns: readonly Column[]): ModelTable {
-  return {
-    name,
-    unknown,
-    columns,
-    kind: 'table',
-    persistence: 'permanent',
-    engine: null,
-    collation: null,
-    partitionKey: [],
-    indexes: [],
-    partitions: [],
-    beside: nothingBeside,
-  };
+  return { ...tableOf({ columns }), name, unknown, indexes: [], partitions: [], beside: nothingBeside };
 }
 
 function withIndex(table: ModelTable, index: Index, dialect: Dialect): ModelTable {

@@ -1,15 +1,9 @@
+import { lineIn, type Place } from '../../core/place.js';
 import { sqlChanges } from '../../tables/builders/builder.js';
 import type { Index } from '../../tables/changes.js';
 import { prismaModels } from '../../tables/models/prisma.js';
 import type { DeclaredTable } from './shapes.js';
 import { snake, tableName } from './statement.js';
-
-/** Where a text is. */
-interface Place {
-  readonly file: string;
-  /** Line of its first character. */
-  readonly line: number;
-}
 
 /** Only these statements are parsed: a dump is mostly data. */
 const CREATE = /\bcreate\s+(?:unlogged\s+|temp(?:orary)?\s+)?table\b[^]*?(?=\)\s*;|\bcreate\s+table\b|$)/gi;
@@ -20,7 +14,7 @@ const COMPUTED = /(?<![\w"`$])\$[A-Za-z_][\w$]*/g;
 /** `KEY by_name (name)`, which SQLite's dialect takes for a column. */
 const MYSQL_INDEX = /^(?:key|index) (?:$|.*\(\D)/;
 
-/** Tables that SQL creates. */
+/** Tables that SQL creates. `line` is that of its first character. */
 export function tablesInSql(sql: string, { file, line }: Place): readonly DeclaredTable[] {
   return [...sql.matchAll(CREATE)].flatMap(({ 0: statement, index }): DeclaredTable[] => {
     // The database is not known. SQLite's dialect takes every kind of quote.
@@ -35,7 +29,7 @@ export function tablesInSql(sql: string, { file, line }: Place): readonly Declar
         title: snake(change.table.name),
         aliases: [],
         file,
-        line: line + sql.slice(0, index).split('\n').length - 1,
+        line: line + lineIn(sql, index) - 1,
         columns: change.made.columns
           .filter(({ name, type }) => !MYSQL_INDEX.test(`${name} ${type}`))
           .map(({ name }) => nameOf(name)),

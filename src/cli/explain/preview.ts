@@ -3,7 +3,7 @@ import type { Config, ServiceConfig } from '../../core/config.js';
 import { brokerFindingOf, type Finding, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import { oncePerObject } from '../../core/memo.js';
-import type { RewriteVerdict } from '../../report/json.js';
+import type { RewriteVerdict } from '../../plan/checklist.js';
 import { planCompiler } from '../../scaffold/node/raise-target.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 import { classFile } from '../../scaffold/common/php-layout.js';

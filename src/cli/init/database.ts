@@ -1,16 +1,9 @@
 import type { ServiceConfig } from '../../core/config.js';
-import type { Asker } from '../../wizard/question.js';
+import { DATABASES, type Asker } from '../../wizard/question.js';
 import type { PartialServiceConfig } from '../../workspace/config.js';
 import type { Database } from '../../workspace/data-source.js';
 import { hasSetting, isOnMongodb } from '../../workspace/prisma.js';
 import type { Workspace } from '../../workspace/workspace.js';
-
-const databases: readonly { readonly value: Database; readonly label: string }[] = [
-  { value: 'postgresql', label: 'PostgreSQL' },
-  { value: 'mysql', label: 'MySQL' },
-  { value: 'mariadb', label: 'MariaDB' },
-  { value: 'sqlite', label: 'SQLite' },
-];
 
 /** Where the database of a service comes from if its code does not show it, in this order. */
 export interface DatabaseSources {
@@ -40,9 +33,9 @@ export async function withDatabases(
 async function askDatabase(asker: Asker | null, { name }: ServiceConfig): Promise<Database | null> {
   const answer = await asker?.choose({
     message: `Which database does '${name}' write to?`,
-    choices: [...databases, { value: 'unknown', label: 'Another one, or decide later' }],
+    choices: [...DATABASES, { value: 'unknown', label: 'Another one, or decide later' }],
   });
-  return databases.find(({ value }) => value === answer)?.value ?? null;
+  return DATABASES.find(({ value }) => value === answer)?.value ?? null;
 }
 
 /** Returns what to do about a service whose database is still unknown. */

@@ -2,6 +2,7 @@ import { UsageError } from '../../core/errors.js';
 import { invocation } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Protection } from '../../core/outcome.js';
+import { lineIn } from '../../core/place.js';
 import { matchRecord, type Target } from '../../prove/match.js';
 import type { TraceRecord } from '../../prove/record.js';
 import type { Locate } from '../../workspace/source-maps.js';
@@ -27,7 +28,7 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
     .map(({ file, line, name, label, events, findings, protection }) => {
       const text = workspace.read(file) ?? '';
       const { start = 0, end = 0 } = functions.find((each) => each.file === file && each.line === line)?.span ?? {};
-      const lastLine = text.slice(0, end).split('\n').length;
+      const lastLine = lineIn(text, end);
       const stored = (result.stored ?? []).filter(
         (each) => each.file === file && line <= each.line && each.line <= lastLine,
       );

@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
-import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { printable } from '../../report/text.js';
@@ -93,10 +93,6 @@ async function write(
     ),
     relaySummary(service.name, 'connector', options.force),
   );
-}
-
-function refused(reasons: readonly Reason[]): ChangeOutcome {
-  return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
 function print(

@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
-import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { connectorReasons } from '../../plan/connector.js';
 import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
@@ -213,8 +213,4 @@ async function apply(
     )),
     reasons: byHand,
   };
-}
-
-function refused(reasons: readonly Reason[]): ChangeOutcome {
-  return { outcome: 'refused', reasons, files: [], patch: '' };
 }

@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
-import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
@@ -196,8 +196,4 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
 
 function hasLock({ workspace }: CommandContext, { root }: ServiceConfig): boolean {
   return composerPackages(workspace, root, ['require']).has('symfony/lock');
-}
-
-function refused(reasons: readonly Reason[]): ChangeOutcome {
-  return { outcome: 'refused', reasons, files: [], patch: '' };
 }

@@ -2,7 +2,7 @@ import { keepingAnalyses } from '../../analysis/recent.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
-import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { refused, type ChangeOutcome } from '../../core/outcome.js';
 import { prepareUndo, verifyUndo } from '../../rewrite/undo.js';
 import { rememberCheckout } from '../../workspace/branches.js';
 import { currentBranch, isRepository } from '../../workspace/git.js';
@@ -79,10 +79,6 @@ export async function undoChange(
     );
   notes.push(...(plan.notes ?? []), ...gitNotes);
   return report(context, options, { outcome, notes });
-}
-
-function refused(reasons: readonly Reason[]): ChangeOutcome {
-  return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
 export function report(

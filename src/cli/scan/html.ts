@@ -1,12 +1,13 @@
 import { isMail, isStorable, type Finding } from '../../core/finding.js';
 import { invocation, shellWord } from '../../core/invocation.js';
+import type { RewriteVerdict } from '../../plan/checklist.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { nextGates } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { overviewOf } from '../../plan/overview.js';
 import { renderHtml } from '../../report/html.js';
 import type { FindingCard } from '../../report/html/findings.js';
-import type { RewriteVerdict, ToolName } from '../../report/json.js';
+import type { ToolName } from '../../report/json.js';
 import { serviceOf } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { projectFacts } from '../facts.js';

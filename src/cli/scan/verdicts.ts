@@ -1,6 +1,6 @@
 import { phaseCounter } from '../../core/progress.js';
 import type { ScanResult } from '../../core/report.js';
-import type { RewriteVerdict } from '../../report/json.js';
+import type { RewriteVerdict } from '../../plan/checklist.js';
 import { readKeptAnswers } from '../../workspace/answers.js';
 import { withResultCache } from '../../workspace/result-cache.js';
 import type { CommandContext } from '../context.js';

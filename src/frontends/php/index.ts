@@ -4,6 +4,7 @@ import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
 import { commonFolders, type ModuleLinks } from '../../ir/modules.js';
 import { groupBy } from '../../core/group.js';
+import { skipIfTooLarge } from '../../ir/readings.js';
 import { buildOf } from '../../workspace/package.js';
 import { readFacts } from './facts.js';
 import { TEST_FILE } from './heuristics.js';
@@ -11,9 +12,6 @@ import { packTree } from './packed-tree.js';
 import { parsePhp } from './parse.js';
 import { lineOf } from './syntax.js';
 import { isInstalledOrCompiled } from '../../workspace/php-sources.js';
-
-/** In characters. A larger file is data or generated code. */
-const LARGEST_SOURCE = 1_500_000;
 
 /** Configuration, migrations and tools' settings are not the application's code. */
 const NOT_APPLICATION =
@@ -39,14 +37,8 @@ export const phpFrontend = {
 } satisfies Partial<Frontend>;
 
 function readSource(file: string, text: string): Reading {
-  if (text.length > LARGEST_SOURCE)
-    return {
-      skipped: {
-        file,
-        reason: 'too-large',
-        message: `'${file}' has ${text.length} characters: passed over as generated code.`,
-      },
-    };
+  const skipped = skipIfTooLarge(file, text);
+  if (skipped !== null) return skipped;
   const tree = parsePhp(text);
   try {
     const facts = readFacts(file, tree);

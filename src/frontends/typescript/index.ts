@@ -1,12 +1,13 @@
 import { findSpecifiers } from '../../core/import-specifiers.js';
 import { ts } from '../../core/typescript.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
+import { skipIfTooLarge } from '../../ir/readings.js';
 import { buildOf } from '../../workspace/package.js';
 import { findAnswerUse } from './answer-ranges.js';
 import { builtBy } from './built.js';
 import { readFacts } from './facts.js';
 import { withoutFlow } from './flow.js';
-import { isScript, LARGEST_SOURCE, parseScript, syntaxErrorOf } from './parse.js';
+import { isScript, parseScript, syntaxErrorOf } from './parse.js';
 import { moduleLinks } from './resolve-modules.js';
 import { findSources, isTestSuite } from './sources.js';
 
@@ -25,14 +26,8 @@ export const typescriptFrontend: Frontend = {
 };
 
 function readSource(file: string, text: string): Reading {
-  if (text.length > LARGEST_SOURCE)
-    return {
-      skipped: {
-        file,
-        reason: 'too-large',
-        message: `'${file}' has ${text.length} characters: passed over as generated code.`,
-      },
-    };
+  const skipped = skipIfTooLarge(file, text);
+  if (skipped !== null) return skipped;
   const built = builtBy(file, text);
   if (built !== null)
     return {

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { isObject, parseLooseJson, toObject, type JsonObject } from '../../workspace/json.js';
+import { isObject, parseLooseJson, readObject, toObject, type JsonObject } from '../../workspace/json.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** A package of the workspace, as its manifest describes it. */
@@ -13,7 +13,7 @@ export function workspacePackages(workspace: Workspace): ReadonlyMap<string, Wor
   const packages = new Map<string, WorkspacePackage>();
   for (const file of [...workspace.files(), ...(workspace.surroundings?.files() ?? [])]) {
     if (posix.basename(file) !== 'package.json') continue;
-    const manifest = toObject(parseLooseJson(workspace.read(file) ?? ''));
+    const manifest = readObject(workspace, file);
     if (typeof manifest['name'] === 'string' && !packages.has(manifest['name']))
       packages.set(manifest['name'], { directory: posix.dirname(file), manifest });
   }

@@ -1,9 +1,6 @@
 import { ts } from '../../core/typescript.js';
 import { isDeclaration } from '../../workspace/paths.js';
 
-/** Larger files are generated ones: parsing them costs seconds and finds nothing. In UTF-16 code units. */
-export const LARGEST_SOURCE = 1_500_000;
-
 const KINDS: Readonly<Record<string, ts.ScriptKind>> = {
   ts: ts.ScriptKind.TS,
   mts: ts.ScriptKind.TS,

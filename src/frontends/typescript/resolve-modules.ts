@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { getOrMake, oncePerText } from '../../core/memo.js';
 import { ts } from '../../core/typescript.js';
 import { AT_RUN_TIME, isPath, LAYER, packageName, type ModuleLinks, type ModuleResolver } from '../../ir/modules.js';
-import { isObject, parseLooseJson, toObject } from '../../workspace/json.js';
+import { isObject, parseLooseJson, readObject, toObject } from '../../workspace/json.js';
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import {
@@ -197,7 +197,7 @@ function declaredVersions(workspace: Workspace): (name: string) => string | null
 
 /** The folder below which Node looks for modules as well, as the scripts of a manifest say: `NODE_PATH=src node src/main.js`. */
 function nodePathOf(workspace: Workspace, directory: string): PathConfig | null {
-  const { scripts } = toObject(parseLooseJson(workspace.read(posix.join(directory, 'package.json')) ?? ''));
+  const { scripts } = readObject(workspace, posix.join(directory, 'package.json'));
   const folder = Object.values(toObject(scripts)).flatMap(
     (script) => /\bNODE_PATH=["']?([\w./-]+)/.exec(String(script))?.[1] ?? [],
   )[0];

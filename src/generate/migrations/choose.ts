@@ -4,7 +4,7 @@ import type { Reason } from '../../core/outcome.js';
 import type { Dialect } from '../../sql/tables.js';
 import { composedDatabase } from '../../workspace/compose.js';
 import { composerPackages } from '../../workspace/composer.js';
-import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { isNodeModule } from '../../workspace/module-kind.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
@@ -58,7 +58,7 @@ function projectAt(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, '
 function packagesOf(workspace: Workspace, root: string): ReadonlyMap<string, string> {
   const packages = new Map<string, string>();
   for (let folder = root; ; folder = joinPath(folder, '..')) {
-    const manifest = toObject(parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''));
+    const manifest = manifestIn(workspace, folder);
     const asked = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'].flatMap((field) =>
       Object.entries(toObject(manifest[field])),
     );

@@ -1,6 +1,5 @@
 import path from 'node:path';
-import { parseLooseJson, toObject } from '../../workspace/json.js';
-import { manifestIn } from '../../workspace/style-tools.js';
+import { manifestIn, readObject, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { nextName } from './names.js';
 import { foundIn, scriptStyle, sqlLiteral } from './script.js';
@@ -48,7 +47,7 @@ export const dbMigrateTool: MigrationTool = {
 
 /** Returns the folder that .db-migraterc or a script names, or null. The file overrides the command line. */
 function configuredFolder({ workspace, root }: ToolProject): string | null {
-  const settings = toObject(parseLooseJson(workspace.read(joinPath(root, '.db-migraterc')) ?? ''));
+  const settings = readObject(workspace, joinPath(root, '.db-migraterc'));
   const scripts = Object.values(toObject(manifestIn(workspace, root)['scripts'])).join('\n');
   const named =
     settings['migrations-dir'] ??

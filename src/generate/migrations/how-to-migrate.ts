@@ -1,6 +1,5 @@
 import { shellWord } from '../../core/invocation.js';
-import { toObject } from '../../workspace/json.js';
-import { manifestIn } from '../../workspace/style-tools.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
 import type { MigrationTool, ToolProject } from './tool.js';
 
 const runsMigrations = /^(?:(?:db|typeorm|prisma|knex)[:-])?migrat(?:e|ions?)(?:[:-](?:up|run|latest|deploy))?$/;

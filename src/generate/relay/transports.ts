@@ -2,9 +2,8 @@ import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { publishers, relayTransports, serves, type RelayTransport } from '../../scaffold/node/publishers.js';
 import type { RouteEntry } from '../../scaffold/node/routes.js';
-import { toObject } from '../../workspace/json.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
 import { foldersUp } from '../../workspace/paths.js';
-import { manifestIn } from '../../workspace/style-tools.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** What tells how a relay reaches its brokers. */

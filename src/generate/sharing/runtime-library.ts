@@ -6,8 +6,8 @@ import { findSpecifiers } from '../../core/import-specifiers.js';
 import { projectOf } from '../../editing/project.js';
 import { findTsconfig, readTsconfig } from '../../scaffold/node/compiler-settings.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
-import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
-import { findLibrary, packageOf, readManifest } from '../../workspace/libraries.js';
+import { manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
+import { findLibrary, packageOf } from '../../workspace/libraries.js';
 import { findManifests, type Manifest } from '../../workspace/manifests.js';
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { sourceFolder } from '../../workspace/services.js';
@@ -61,7 +61,7 @@ function inCommonFolders(workspace: Workspace, group: Group, all: readonly Servi
 
 /** A new library is safe where webpack's output has a fixed name, and no image copies an application's folder alone. */
 function inNewFolder(workspace: Workspace, group: Group): RuntimePlace[] {
-  const { monorepo, compilerOptions } = toObject(parseLooseJson(workspace.read('nest-cli.json') ?? ''));
+  const { monorepo, compilerOptions } = readObject(workspace, 'nest-cli.json');
   const copied = workspace
     .files()
     .filter((file) => /dockerfile/i.test(path.posix.basename(file)))
@@ -108,8 +108,8 @@ function inCommonPackages(workspace: Workspace, group: Group, all: readonly Serv
 /** Whether the run time will load the same copy of the ORM and the clients as the services: hoisted, and in one version. */
 function hasOneCopyOfEach(workspace: Workspace, manifests: readonly Manifest[]): boolean {
   const isIsolated = ['pnpm-workspace.yaml', '.yarnrc.yml', 'bun.lock'].some((file) => workspace.read(file) !== null);
-  if (isIsolated || !Array.isArray(readManifest(workspace, '.')['workspaces'])) return false;
-  const declared = manifests.map(({ root }) => toObject(readManifest(workspace, root)['dependencies']));
+  if (isIsolated || !Array.isArray(manifestIn(workspace, '.')['workspaces'])) return false;
+  const declared = manifests.map(({ root }) => toObject(manifestIn(workspace, root)['dependencies']));
   return [...Object.values({ ...ormPackages, ...busPackages }).flat(), '@nestjs/core', 'rxjs', 'prom-client'].every(
     (name) => new Set(declared.flatMap((each) => each[name] ?? [])).size <= 1,
   );
@@ -119,7 +119,7 @@ function hasOneCopyOfEach(workspace: Workspace, manifests: readonly Manifest[]):
 function isMapped(workspace: Workspace, { name }: Manifest): boolean {
   return workspace.files().some((file) => {
     if (/(?:^|\/)package\.json$/.test(file))
-      return JSON.stringify(readManifest(workspace, joinPath(file, '..'))['jest'] ?? '').includes('moduleNameMapper');
+      return JSON.stringify(manifestIn(workspace, joinPath(file, '..'))['jest'] ?? '').includes('moduleNameMapper');
     const isSettings = /(?:^|\/)(?:tsconfig|jest|vitest|vite|webpack)[\w.-]*$/.test(file);
     const text = isSettings ? (workspace.read(file) ?? '') : '';
     return (
@@ -131,11 +131,11 @@ function isMapped(workspace: Workspace, { name }: Manifest): boolean {
 
 /** Only a package whose files can each be imported: one without `exports`, in plain JavaScript or built by tsc. */
 function placeInPackage(workspace: Workspace, { root, name }: Manifest, service: ServiceConfig): RuntimePlace | null {
-  const { exports, type, files, scripts } = readManifest(workspace, root);
+  const { exports, type, files, scripts } = manifestIn(workspace, root);
   const runtime = joinPath(sourceFolder(workspace, root), FOLDER);
   const language = outboxLanguage(workspace, service);
   const isAlike =
-    type === readManifest(workspace, service.root)['type'] &&
+    type === manifestIn(workspace, service.root)['type'] &&
     language === outboxLanguage(workspace, { root, outbox: runtime });
   const { build } = toObject(scripts);
   if (exports !== undefined || !isAlike) return null;
@@ -166,7 +166,7 @@ function builtFolder(workspace: Workspace, root: string, runtime: string, servic
   if (typeof outDir !== 'string' || typeof rootDir !== 'string' || (declaration ?? composite) !== true) return null;
   const probe = joinPath(runtime, 'pool/pool.ts');
   const isBuilt =
-    isInFolder(joinPath(root, String(readManifest(workspace, root)['main'])), outDir) &&
+    isInFolder(joinPath(root, String(manifestIn(workspace, root)['main'])), outDir) &&
     globs.include?.some((glob) => isInFolder(probe, glob) || matchesGlob(probe, glob)) === true &&
     COMPILER_OPTIONS.every((option) => String(options[option]) === String(theirs[option]));
   return isBuilt ? joinPath(outDir, path.posix.relative(rootDir, runtime)) : null;

@@ -3,8 +3,7 @@ import { UsageError } from '../../core/errors.js';
 import { matchesGlob } from '../../core/glob.js';
 import { findTsconfig } from '../../scaffold/node/compiler-settings.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
-import { editJson, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
-import { readManifest } from '../../workspace/libraries.js';
+import { editJson, manifestIn, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { findRange } from '../../workspace/ranges.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
@@ -32,7 +31,7 @@ export function planRuntimePackage(
   folder: string,
 ): { readonly place: RuntimePlace; readonly changes: readonly Change[] } {
   const [service] = group;
-  const own = readManifest(workspace, service.root);
+  const own = manifestIn(workspace, service.root);
   const scope = /^@[\w.-]+\//.exec(String(own['name']))?.[0] ?? '@workspace/';
   const name = scope + path.posix.basename(folder);
   const range = workspaceRange(workspace, folder);
@@ -87,7 +86,7 @@ export function planRuntimePackage(
 /** Outside the workspace, the package manager would look for the name in a registry. */
 function workspaceRange(workspace: Workspace, folder: string): string {
   const pnpm = workspace.read('pnpm-workspace.yaml');
-  const { workspaces } = readManifest(workspace, '.');
+  const { workspaces } = manifestIn(workspace, '.');
   const globs =
     pnpm === null
       ? [...toStrings(workspaces), ...toStrings(toObject(workspaces)['packages'])]

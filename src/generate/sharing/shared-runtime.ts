@@ -4,8 +4,9 @@ import { groupBy } from '../../core/group.js';
 import { projectOf } from '../../editing/project.js';
 import { runtimeKind } from '../../scaffold/node/runtime-kind.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
+import { manifestIn } from '../../workspace/json.js';
 import { sharesRuntime, withoutRuntime } from '../../workspace/layout.js';
-import { packageOf, readManifest } from '../../workspace/libraries.js';
+import { packageOf } from '../../workspace/libraries.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { applicationRoots } from '../../workspace/services.js';
@@ -66,7 +67,7 @@ export function shareRuntimes(
 function hasCommonInstall(workspace: Workspace, group: Group): boolean {
   return (
     workspace.read('pnpm-workspace.yaml') !== null ||
-    readManifest(workspace, '.')['workspaces'] !== undefined ||
+    manifestIn(workspace, '.')['workspaces'] !== undefined ||
     new Set(group.map(({ root }) => packageOf(workspace, root)?.root)).size === 1
   );
 }

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { toObject } from '../../workspace/json.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { findIn, manifestIn } from '../../workspace/style-tools.js';
+import { findIn } from '../../workspace/style-tools.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeFile } from '../common/language.js';
 import { packageOf, relayEntry } from './relay-entry.js';

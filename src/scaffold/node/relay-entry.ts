@@ -1,9 +1,9 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { isCoveredBy } from '../../core/glob.js';
-import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
+import { manifestIn, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
-import { findIn, manifestIn } from '../../workspace/style-tools.js';
+import { findIn } from '../../workspace/style-tools.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { findTsconfig, readTsconfig, type Tsconfig } from './compiler-settings.js';

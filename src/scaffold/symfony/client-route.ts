@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import type { NewFile } from '../../core/outcome.js';
+import { shortName } from '../../ir/php.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { generatedClassName, outboxNamespace } from '../common/php-application.js';
-import { shortName } from './whitelist.js';
 import type { Placed } from '../common/php-layout.js';
 
 /** A method of the client that a service holds in a property. */

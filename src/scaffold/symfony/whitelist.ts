@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Edit } from '../../core/edit.js';
 import type { NewFile } from '../../core/outcome.js';
+import { shortName } from '../../ir/php.js';
 import { joinPath } from '../../workspace/paths.js';
 import { returnedClass } from '../../workspace/symfony-mappings.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
@@ -61,10 +62,6 @@ function routeName(service: Placed, type: string, taken: readonly string[]): str
   const file = joinPath(routeFolder(service), `${name}.php`).toLowerCase();
   if (name.toLowerCase() !== 'portroute' && !taken.some((each) => each.toLowerCase() === file)) return name;
   return `${shortName(type)}${createHash('sha256').update(type).digest('hex').slice(0, 6)}Route`;
-}
-
-export function shortName(type: string): string {
-  return type.slice(type.lastIndexOf('\\') + 1);
 }
 
 function routeText(nameOf: (name: string) => string, name: string, { kind, type }: SymfonyRoute): string {

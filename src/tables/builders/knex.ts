@@ -1,4 +1,4 @@
-import type { Dialect } from '../../sql/tables.js';
+import { isMysql, type Dialect } from '../../sql/tables.js';
 import {
   columnOf,
   indexOf,
@@ -68,8 +68,6 @@ const plainTypes: Readonly<Record<string, string>> = {
   foreignUuid: 'uuid',
   foreignUlid: 'char(26)',
 };
-
-const isMysql = (dialect: Dialect): boolean => dialect === 'mysql' || dialect === 'mariadb';
 
 /** The type that a method of the table builder gives; null: it makes no column. */
 function typeText({ name, args }: Link, dialect: Dialect, { hasZone }: Habits): string | null {

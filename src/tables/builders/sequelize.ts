@@ -1,4 +1,4 @@
-import { inboxTable, outboxTable, type Dialect } from '../../sql/tables.js';
+import { inboxTable, isMysql, outboxTable, type Dialect } from '../../sql/tables.js';
 import {
   columnOf,
   indexOf,
@@ -15,8 +15,6 @@ import { predicateOf } from '../sql/definitions.js';
 import { typeOf } from '../sql/types.js';
 import { field, flag, isNothing, textField, toText, toTexts, type Value } from '../script/values.js';
 import { defaultIn, foreignKey, tableArg, type Builder } from './builder.js';
-
-const isMysql = (dialect: Dialect): boolean => dialect === 'mysql' || dialect === 'mariadb';
 
 const types: Readonly<Record<string, string>> = {
   STRING: 'varchar(255)',

@@ -1,7 +1,7 @@
+import { lineIn } from '../../core/place.js';
 import { indexOf, type Index } from '../changes.js';
 import { columnsBy, keysBy, snake, type Declared, type Properties } from './declared.js';
 
-const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
 const attribute = (text: string, name: string): string | undefined =>
   new RegExp(String.raw`\b${name}\s*=\s*"([^"]*)"`).exec(text)?.[1];
 const listOf = (text: string | undefined): string[] =>
@@ -40,7 +40,7 @@ export function doctrineXml(file: string, text: string): Declared[] {
       },
       orm: 'Doctrine',
       file,
-      line: lineAt(text, match.index),
+      line: lineIn(text, match.index),
       columns: columnsBy(properties),
       indexes: [
         ...keyOf(
@@ -91,7 +91,7 @@ export function doctrineAnnotations(file: string, text: string): Declared[] {
       table: { schema: attribute(table, 'schema') ?? null, name: attribute(table, 'name') ?? snake(name) },
       orm: 'Doctrine',
       file,
-      line: lineAt(text, match.index + whole.indexOf(`class ${name}`)),
+      line: lineIn(text, match.index + whole.indexOf(`class ${name}`)),
       columns: columnsBy(properties),
       indexes: [
         ...keyOf(

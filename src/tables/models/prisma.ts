@@ -1,3 +1,4 @@
+import { lineIn } from '../../core/place.js';
 import { indexOf, type Index } from '../changes.js';
 import { predicateOf } from '../sql/definitions.js';
 import { columnsBy, keysBy, type Declared, type Properties } from './declared.js';
@@ -31,7 +32,7 @@ export function prismaModels(file: string, source: string): Model[] {
       hasForeignKey: /\breferences:/.test(body),
       orm: 'Prisma',
       file,
-      line: text.slice(0, match.index + whole.search(/\S/)).split('\n').length,
+      line: lineIn(text, match.index + whole.search(/\S/)),
       columns: columnsBy(properties),
       indexes: [...lists(body, properties), ...single],
     };

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import type { Place } from '../../core/place.js';
 import { joinPath } from '../../workspace/paths.js';
 import { call, type Module, type Runner } from './run.js';
 import { unknown, type Value } from './values.js';
@@ -16,11 +17,6 @@ export const noFiles: ProjectFiles = { read: () => null, list: () => [] };
 export function placeOf({ facts }: Module, source: string): string | null {
   if (/^(?:__dirname|__DIR__|import\.meta\.dirname)$/.test(source)) return path.posix.dirname(facts.file);
   return /^(?:__filename|__FILE__|import\.meta\.(?:url|filename))$/.test(source) ? facts.file : null;
-}
-
-interface Place {
-  readonly file: string;
-  readonly line: number;
 }
 
 const textOf = (text: string, { file, line }: Place): Value => ({ kind: 'text', text, file, line, isOneLine: true });

@@ -1,3 +1,4 @@
+import { lineIn } from '../../core/place.js';
 import { inText } from './evaluate.js';
 import { call, type Runner } from './run.js';
 import type { Value } from './values.js';
@@ -66,7 +67,7 @@ function split({ text, line }: Text, by: string): { readonly text: string; reado
   return text.split(by).map((part) => {
     const start = at + part.length - part.trimStart().length;
     at += part.length + by.length;
-    return { text: part.trimStart(), line: line + text.slice(0, start).split('\n').length - 1 };
+    return { text: part.trimStart(), line: line + lineIn(text, start) - 1 };
   });
 }
 

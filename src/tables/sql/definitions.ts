@@ -1,3 +1,4 @@
+import { isMysql } from '../../sql/tables.js';
 import { columnOf, indexOf, keysOf, type Column, type Index, type Key } from '../changes.js';
 import { NotRead, type Cursor } from './cursor.js';
 import { readType } from './types.js';
@@ -142,7 +143,7 @@ export function readTableIndex(c: Cursor): Index | null | undefined {
   )
     return null;
   const isUnique = isPrimary || c.is('unique');
-  const isPlain = !isUnique && (c.dialect === 'mysql' || c.dialect === 'mariadb') && (c.is('index') || c.is('key'));
+  const isPlain = !isUnique && isMysql(c.dialect) && (c.is('index') || c.is('key'));
   if (!isUnique && !isPlain) return undefined;
   if (isPrimary) c.skip();
   c.skip();

@@ -10,7 +10,8 @@ import { checksumOf } from '../../../workspace/checksum.js';
 import type { GeneratedCode } from '../../../workspace/generated.js';
 import type { Change } from '../../../workspace/sink.js';
 import { filesIn, overlay, type Workspace } from '../../../workspace/workspace.js';
-import { renameInProject, type Planned, type Project } from './renames.js';
+import type { Project } from '../../project.js';
+import { renameInProject, type Planned } from './renames.js';
 import { joinPath } from '../../../workspace/paths.js';
 
 type UpdatePlan = Planned & { readonly generated: GeneratedCode };

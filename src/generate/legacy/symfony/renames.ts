@@ -1,5 +1,5 @@
 /** Follows the moved classes of a Symfony run time in the team's code, configuration and undo records. */
-import type { Config, ServiceConfig } from '../../../core/config.js';
+import type { ServiceConfig } from '../../../core/config.js';
 import type { Reason } from '../../../core/outcome.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../../rewrite/engine/undo-records.js';
 import { renameClasses, type Renames } from '../../../rewrite/php/source/rename-classes.js';
@@ -10,11 +10,7 @@ import { resolveServices, serviceOf } from '../../../workspace/services.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { findComposerManifests, namespaceFolder } from '../../../workspace/composer.js';
-
-export interface Project {
-  readonly workspace: Workspace;
-  readonly config: Config;
-}
+import type { Project } from '../../project.js';
 
 export interface Planned {
   readonly changes: readonly Change[];

@@ -1,12 +1,12 @@
 import { indexColumns, storageText, type NewTable } from '../../../sql/create.js';
 import { dropRotation, partitionClause, partitionStatements } from '../../../sql/partitions.js';
-import { indexName, type Dialect } from '../../../sql/tables.js';
+import { indexName, isMysql, type Dialect } from '../../../sql/tables.js';
 import type { DoctrineColumn } from './columns.js';
 
 /** A name as Doctrine writes it in SQL: it quotes what its mapping quotes. */
 export function sqlName(name: string, dialect: Dialect): string {
   if (isPlain(name)) return name;
-  return dialect === 'mysql' || dialect === 'mariadb' ? `\`${name}\`` : `"${name}"`;
+  return isMysql(dialect) ? `\`${name}\`` : `"${name}"`;
 }
 
 /** Backticks in the mapping keep capitals, as quotes do in the database. */

@@ -1,5 +1,5 @@
 import { indexColumns, indexPredicate, type NewTable } from '../../../sql/create.js';
-import { indexName, keyName, type ColumnSpec, type Dialect, type TableSpec } from '../../../sql/tables.js';
+import { indexName, isMysql, keyName, type ColumnSpec, type Dialect, type TableSpec } from '../../../sql/tables.js';
 
 /** What a type of ours is in Drizzle: its function with the options, and its name in a snapshot. */
 export interface DrizzleType {
@@ -72,7 +72,7 @@ export function tableText(
   const index = indexName(spec, name);
   const predicate = indexPredicate(spec, options);
   // MySQL and MariaDB have no names for primary keys.
-  const keyOptions = dialect === 'mysql' || dialect === 'mariadb' ? '' : `name: ${text(keyName(spec, name))}, `;
+  const keyOptions = isMysql(dialect) ? '' : `name: ${text(keyName(spec, name))}, `;
   const extras = [
     ...(single === undefined
       ? [['key', `primaryKey({ ${keyOptions}columns: [${spec.primaryKey.columns.map(property).join(', ')}] })`]]

@@ -1,5 +1,5 @@
 import { indexColumns, type NewTable } from '../../../sql/create.js';
-import { indexName, keyName, type ColumnSpec, type Dialect, type TableSpec } from '../../../sql/tables.js';
+import { indexName, isMysql, keyName, type ColumnSpec, type Dialect, type TableSpec } from '../../../sql/tables.js';
 import { parseType } from '../column-type.js';
 import { purpose } from '../purpose.js';
 import type { PrismaSchema } from './schema.js';
@@ -44,7 +44,7 @@ export function typeOf({ type }: ColumnSpec, dialect: Dialect): readonly [type: 
       return ['Int', null];
     // On MySQL, a String without an attribute is varchar(191).
     default:
-      return ['String', dialect === 'mysql' || dialect === 'mariadb' ? '@db.Text' : null];
+      return ['String', isMysql(dialect) ? '@db.Text' : null];
   }
 }
 

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { Dialect } from '../../../sql/tables.js';
-import { parseLooseJson, toObject } from '../../../workspace/json.js';
+import { manifestIn, toObject } from '../../../workspace/json.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { datasourceIn, generatesInto, librariesOf, providerIn } from '../../../workspace/prisma.js';
 import { modelsOf, narrowSchemas } from '../../../workspace/prisma-choice.js';
@@ -121,9 +121,7 @@ function settings(project: ToolProject): { readonly schema: string | null; reado
   const config = firstFile(project, /^prisma\.config\.[cm]?[jt]s$/) ?? firstFile(project, /^prisma\.[cm]?[jt]s$/);
   const folder = config === null ? root : path.posix.dirname(config.file).replace(/(?:^|\/)\.config$/, '') || '.';
   const inConfig = (pattern: RegExp): string | null => pathIn(pattern.exec(config?.text ?? '')?.[1] ?? '', folder);
-  const inManifest = toObject(toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''))['prisma'])[
-    'schema'
-  ];
+  const inManifest = toObject(manifestIn(workspace, root)['prisma'])['schema'];
   return {
     schema: inConfig(/\bschema\s*:\s*([^\n]+)/) ?? (typeof inManifest === 'string' ? joinPath(root, inManifest) : null),
     migrations: inConfig(/\bmigrations\s*:\s*\{[^}]*?\bpath\s*:\s*([^\n]+)/),

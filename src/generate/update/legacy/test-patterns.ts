@@ -1,7 +1,8 @@
 import path from 'node:path';
 import { matchesGlob } from '../../../core/glob.js';
+import { manifestIn } from '../../../workspace/json.js';
 import { foldersUp, isInFolder, joinPath } from '../../../workspace/paths.js';
-import { findIn, manifestIn } from '../../../workspace/style-tools.js';
+import { findIn } from '../../../workspace/style-tools.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 
 /** Where Jest or Vitest looks for tests. */
