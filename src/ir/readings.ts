@@ -24,7 +24,7 @@ export function fromJson(file: string, bytes: Buffer): Reading | null {
   }
 }
 
-/** In characters. A larger file is data or generated code. */
+/** In UTF-16 code units. A larger file is data or generated code: parsing it costs seconds and finds nothing. */
 const LARGEST_SOURCE = 1_500_000;
 
 /** Returns the reading of a file that is too large to parse, or null. */

@@ -39,6 +39,7 @@ export function readDefinitions(workspace: Workspace, file: string, dialect: Dia
   const changes: Change[] = readScript(script, {
     dialect,
     builder: builderFor(text),
+    withTopLevel: true,
     files: filesFor(workspace, new Set()),
     load: (from, specifier) => loadScript(workspace, from, specifier, (each) => each),
   }).flatMap((step) => step.changes);

@@ -21,6 +21,8 @@ export interface ScriptOptions {
   /** The file of the project that an import leads to; null: it is somebody else's. */
   readonly load: (from: string, specifier: string) => Script | null;
   readonly files: ProjectFiles;
+  /** Whether calls outside any function count too. */
+  readonly withTopLevel?: boolean;
 }
 
 const DDL = /\b(?:create|alter|drop|rename)\b/i;
@@ -34,7 +36,7 @@ const SPEAKS = /^(?:log|info|debug|warn|error|trace|write|push|includes|test|mat
 /** What the way up of a migration changes, in the order in which it runs. */
 export function readScript(script: Script, options: ScriptOptions): readonly MigrationStep[] {
   const reader = new ScriptReader(options, script.facts.file);
-  const module = moduleOf(reader, script.facts, script.text);
+  const module = moduleOf(reader, script.facts, script.text, options.withTopLevel);
   reader.shared.self = module.facts.classes.flatMap((fact) => lineage(reader, { fact, module }));
   for (const { fact, module: from } of waysUp(reader, module))
     call(

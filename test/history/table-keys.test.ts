@@ -19,6 +19,7 @@ test.each([
   ['schema.prisma', 'model Tag {\n  name String @unique\n}'],
   ['start.js', "const ddl = 'CREATE TABLE tags (name text UNIQUE)';"],
   ['start.js', 'const ddl = `CREATE TABLE tags (name ${type} UNIQUE)`;'],
+  ['start.js', "await knex.schema.createTable('tags', (table) => { table.text('name').unique(); });"],
   ['1.js', "exports.up = (knex) => knex.schema.alterTable('tags', (table) => { table.bigint('code').unique(); });"],
   ['1.js', "exports.up = (queryInterface) => queryInterface.addIndex('tags', ['name'], { indicesType: 'UNIQUE' });"],
   ['Tag.php', '<?php\n/** @ORM\\Entity */\nclass Tag {\n  /** @ORM\\JoinColumn(unique=true) */\n  private $owner;\n}'],
