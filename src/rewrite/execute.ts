@@ -44,6 +44,8 @@ export interface Prepared {
 const NEEDS_MANAGER =
   "The handler now opens a transaction and writes through its manager, so a unit test with mocked repositories fails. '--form captured' keeps such tests working.";
 
+const TRY_CAPTURED = "Or try '--form captured', which does not edit the message.";
+
 /** Plans and verifies the rewrite of a handler. Writes nothing. */
 export async function prepareRewrite(
   input: RewriteInput,
@@ -53,7 +55,13 @@ export async function prepareRewrite(
 ): Promise<Prepared> {
   const prepared = await prepareHandler(input, findings, to, wishes);
   const { file } = findings[0].handler;
-  if (to !== 'dual-publish' || prepared.changes.length === 0 || isPhp(file)) return prepared;
+  if (to !== 'dual-publish' || isPhp(file)) return prepared;
+  if (wishes.form == null && failsTypesAsExplicit(prepared))
+    return {
+      ...prepared,
+      reasons: prepared.reasons.map((each) => ({ ...each, message: `${each.message} ${TRY_CAPTURED}` })),
+    };
+  if (prepared.changes.length === 0) return prepared;
   return {
     ...prepared,
     followUps: [
@@ -92,11 +100,17 @@ async function prepareHandler(
 }
 
 /** The explicit form infers the aggregate's id from names. Where its type does not fit, the event's own id does. */
-function withoutInferredAggregate({ reasons, codemod }: Prepared, context: CodemodContext): CodemodContext | null {
+function withoutInferredAggregate(failed: Prepared, context: CodemodContext): CodemodContext | null {
   const { aggregate } = context;
-  const isInferred = codemod !== dualPublishScope.id && aggregate.infer && aggregate.id === null;
-  const failsTypes = reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
-  return isInferred && failsTypes ? { ...context, aggregate: { ...aggregate, infer: false } } : null;
+  const isInferred = aggregate.infer && aggregate.id === null;
+  return isInferred && failsTypesAsExplicit(failed) ? { ...context, aggregate: { ...aggregate, infer: false } } : null;
+}
+
+function failsTypesAsExplicit({ reasons, codemod }: Prepared): boolean {
+  return (
+    codemod !== dualPublishScope.id &&
+    reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id')
+  );
 }
 
 /** Plans and verifies the rewrite of a subscriber. Writes nothing. */

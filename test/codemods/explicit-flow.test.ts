@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
+import { findingsOfHandler } from '../../src/rewrite/planner.js';
+import { prepareRewrite } from '../../src/rewrite/execute.js';
 import { temporaryProject } from '../project.js';
+import { createProject, findHandler, openProject, readCases } from './harness.js';
 
 async function service(methods: string) {
   const cwd = temporaryProject({
@@ -83,6 +86,18 @@ test('a refusal for an isolation level names what the explicit form needs', asyn
   expect((await rewrite('lend')).reasons).toMatchObject([
     { code: 'transaction-shape', message: expect.stringContaining('runs between the commit and the publish') },
   ]);
+});
+
+test('an explicit rewrite that fails the type check is refused, and names the other form', async () => {
+  const fixture = readCases().find(({ name }) => name === 'skip-occurred-at-is-a-number-by-type');
+  const { folder, remove } = createProject(fixture, 'plain', true);
+  onTestFinished(remove);
+  const input = openProject(folder);
+  const findings = findingsOfHandler(input.analysis, findHandler(input, fixture));
+  expect(await prepareRewrite(input, findings, 'dual-publish')).toMatchObject({
+    changes: [],
+    reasons: [{ code: 'message-has-event-id', message: expect.stringContaining("try '--form captured'") }],
+  });
 });
 
 test.each([
