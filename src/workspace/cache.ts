@@ -47,6 +47,7 @@ export function openCache(
     replace(entries) {
       try {
         write(file, entries);
+        known = null;
         if (!existsSync(own) && !cleaned.has(folder)) forgetOld(folder);
       } catch {
         // The next run works it out anew.

@@ -1,12 +1,13 @@
 /** Finds the statements at which a quiet scope can commit. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf, type FunctionNode } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import { changedBy } from '../rules/default-places.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow, meetingOf } from '../trace/branches.js';
+import { oncePerView } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
 import { fileOf, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
@@ -119,14 +120,21 @@ export function canCommitAt(state: PlanState, place: Level): boolean {
 
 /** A commit in a helper that has other callers would also end their transactions. */
 function isPrivate({ code }: PlanState, place: Level): boolean {
-  const { workspace, service } = code.context;
   return (
-    (place.frame.parent === null || canImportOutbox(workspace, service, fileOf(place.node))) &&
+    (place.frame.parent === null || reachesOutbox(code, fileOf(place.node))) &&
     levelsOf(place).every(
       ({ frame: { fn, site } }) =>
         site === null ||
-        (fileOf(fn) === fileOf(site) && isInside(fn, site)) ||
-        code.callersOf(fn).every((call) => call === site || isTestFile(fileOf(call))),
+        callersOutsideTests(code, fn).every((call) => call === site) ||
+        (fileOf(fn) === fileOf(site) && isInside(fn, site)),
     )
   );
 }
+
+const reachesOutbox = oncePerView(({ context: { workspace, service } }, file: string) =>
+  canImportOutbox(workspace, service, file),
+);
+
+const callersOutsideTests = oncePerView((code, fn: FunctionNode) =>
+  code.callersOf(fn).filter((call) => !isTestFile(fileOf(call))),
+);

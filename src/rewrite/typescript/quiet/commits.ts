@@ -8,7 +8,7 @@ import { flowOf } from '../trace/flow.js';
 import { useOf } from '../trace/uses.js';
 import { calledBy } from '../trace/origins.js';
 import { rowChangeOf } from '../trace/row-changes.js';
-import { indexOf } from '../trace/step-index.js';
+import { indexOf, stepsUnder } from '../trace/step-index.js';
 import {
   isQuery,
   isUnder,
@@ -46,7 +46,8 @@ interface Closer {
   readonly step: Step;
 }
 
-export function planCommits(state: PlanState, sends: readonly Send[], holdsWrites: boolean): Commits {
+/** With `stopsIfStuck`, the plan ends at the first barrier before which no commit fits. */
+export function planCommits(state: PlanState, sends: readonly Send[], holdsWrites: boolean, stopsIfStuck = false): Commits {
   const { steps } = state;
   const { holds, writes } = chooseWrites(state, sends, holdsWrites);
   const barriers: Step[] = [];
@@ -79,8 +80,9 @@ export function planCommits(state: PlanState, sends: readonly Send[], holdsWrite
     // The run time commits before a transaction of the code's own.
     if (open.length === 0 || isQuery(step)) continue;
     const level = findPlace(state, step, open);
-    if (level === undefined) stuck.push(step);
-    else places.push({ level, step });
+    if (level !== undefined) places.push({ level, step });
+    else if (stopsIfStuck) return { holds, writes, barriers, stuck: [step], places: [] };
+    else stuck.push(step);
   }
   for (const write of indexOf(steps).writes.all) {
     const tied = findTiedInserts(state, writes, write);
@@ -233,10 +235,9 @@ function closes(state: PlanState, closer: Closer, earlier: Step, barrier: Step):
 
 function isPassedFirst({ steps }: PlanState, closer: Closer, later: Step): boolean {
   const canFail = (block: Level): boolean =>
-    steps.some(
+    stepsUnder(steps, block).some(
       (step) =>
         step.kind !== 'await' &&
-        isUnder(step, block) &&
         precedes(steps, step, closer.step) &&
         !(step.kind === 'external' && step.role === 'broker'),
     );

@@ -5,7 +5,7 @@ import { findResultUses } from '../captured/result-rules.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { callbackOf } from '../captured/send-callbacks.js';
 import { findExpectation } from '../rules/expected-messages.js';
-import { indexOf } from '../trace/step-index.js';
+import { indexOf, stepsUnder } from '../trace/step-index.js';
 import {
   isInFailurePath,
   isInFrame,
@@ -80,9 +80,8 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
   // After a synchronous send, the run time commits only in the next turn of the event loop.
   const waits = (pause: Step): boolean =>
     !earlier.isSynchronous ||
-    steps.some(
-      (step) =>
-        isUnder(step, pause) && (isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external'),
+    stepsUnder(steps, pause).some((step) =>
+      isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external',
     );
   const holdsUp = (pause: Step): boolean =>
     isInFrame(second, pause.frame) &&

@@ -65,7 +65,7 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
   const together = planSends(state, isInOuterTransaction, true);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
-    together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false).stuck.length > 0;
+    together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false, true).stuck.length > 0;
   const sends = isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
   if ('list' in span) checkMovable(span, moved);
   const planFor = (own: ScopeState, notice: ExternalStep | null): Draft => {

@@ -1,10 +1,11 @@
 /** Order and dominance between the steps of a trace. */
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
+import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { cannotFollow, meetingOf } from '../trace/branches.js';
 import { findExits } from '../trace/exits.js';
 import { indexOf } from '../trace/step-index.js';
-import { ancestorsOf, isInFrame, isUnder, levelsOf, sharesLoop, type Level, type Step } from '../trace/trace.js';
+import { ancestorsOf, isInFrame, isUnder, levelsOf, sharesLoop, type Frame, type FrameKind, type Level, type Step } from '../trace/trace.js';
 
 /** True if `first` comes before `second` in the trace, and one run can reach both. */
 export function precedes(steps: readonly Step[], first: Step, second: Step): boolean {
@@ -37,6 +38,8 @@ export function isInLoop(step: Level, loop: Level): boolean {
   return loop.node === loop.frame.fn ? isInFrame(step, loop.frame) : isUnder(step, loop);
 }
 
+const ALWAYS_ENTERED: ReadonlySet<FrameKind> = new Set(['call', 'then', 'executor', 'transaction', 'scope', 'retry']);
+
 /** Returns the code around a step that a run may skip and still reach `other`: branches, loop bodies and the like. */
 function guardsOf(step: Level, other: Level): readonly Level[] {
   const [meeting, met] = meetingOf(step, other) ?? [];
@@ -44,14 +47,18 @@ function guardsOf(step: Level, other: Level): readonly Level[] {
   for (const level of levelsOf(step)) {
     const { frame } = level;
     const isShared = frame === meeting?.frame;
-    const nodes = [level.node, ...ancestorsOf(level)].filter((node) => !isShared || !isInside(met?.node ?? node, node));
-    guards.push(...nodes.filter(isOptional).map((node) => ({ frame, node })));
+    for (const node of optionalNodesAround(frame, level.node))
+      if (!isShared || !isInside(met?.node ?? node, node)) guards.push({ frame, node });
     if (isShared) break;
-    if (!/^(?:call|then|executor|transaction|scope|retry)$/.test(frame.kind) || mayReturnBefore(level))
+    if (!ALWAYS_ENTERED.has(frame.kind) || firstExitEnd(frame.fn) <= level.node.pos)
       guards.push({ frame, node: frame.fn });
   }
   return guards;
 }
+
+const optionalNodesAround = oncePerPair((frame: Frame, node: ts.Node): readonly ts.Node[] =>
+  [node, ...ancestorsOf({ frame, node })].filter(isOptional),
+);
 
 function isOptional(node: ts.Node): boolean {
   const { parent } = node;
@@ -63,12 +70,10 @@ function isOptional(node: ts.Node): boolean {
   return ts.isCaseOrDefaultClause(node) || ts.isCatchClause(node);
 }
 
-function mayReturnBefore({ frame: { fn }, node }: Level): boolean {
-  return (
-    fn.body !== undefined &&
-    findExits(fn, [fn.body]).some((exit) => exit.end <= node.pos && enclosingFunction(exit) === fn)
-  );
-}
+/** Where the first `return` of a function ends; infinity if it has none. */
+const firstExitEnd = oncePerObject((fn: FunctionNode): number =>
+  Math.min(...findExits(fn, fn.body === undefined ? [] : [fn.body]).map(({ end }) => end)),
+);
 
 /**
  * True if `step` runs whenever `other` does, errors aside. With `alternatives`, an `if` whose other branch has one of those steps

@@ -4,6 +4,7 @@ import { enclosingFunction, findIn, isInside, statementOf } from '../../../editi
 import { findVariable } from '../../../editing/scope.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { assignedBy } from '../rules/repeatable.js';
+import { stepsUnder } from '../trace/step-index.js';
 import {
   ancestorsOf,
   isPublish,
@@ -62,10 +63,8 @@ export function routeError(
 /** A `finally` with effects counts too: an error that came up only there would end it early. */
 function catchesOf(state: ScopeState, step: Step): readonly Catch[] {
   const acts = (block: Level): boolean =>
-    state.steps.some(
-      (each) =>
-        isUnder(each, block) &&
-        (isPublish(each) || (hasEffect(state, each) && !(each.kind === 'external' && each.role === 'broker'))),
+    stepsUnder(state.steps, block).some(
+      (each) => isPublish(each) || (hasEffect(state, each) && !(each.kind === 'external' && each.role === 'broker')),
     );
   return levelsOf(step).flatMap((level) => {
     const { frame } = level;

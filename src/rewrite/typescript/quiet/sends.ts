@@ -12,7 +12,7 @@ import { callBusRewriter } from '../stacks/buses.js';
 import type { Detached, Flow } from '../trace/flow.js';
 import { asyncOptionOf } from '../trace/listeners.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { indexOf } from '../trace/step-index.js';
+import { stepsUnder } from '../trace/step-index.js';
 import { isInFrame, isQuery, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
@@ -134,11 +134,11 @@ export function hasEffect(state: ScopeState, step: Step): boolean {
 
 /** Whether the work that a call starts awaits something before it publishes. */
 function pausesFirst({ steps }: ScopeState, step: PublishStep, work: Detached, parts: ReadonlySet<Step>): boolean {
-  return indexOf(steps).awaits.all.some(
+  return stepsUnder(steps, work).some(
     (pause) =>
+      pause.kind === 'await' &&
       pause.frame !== work.frame &&
       pause.node !== work.callback &&
-      isUnder(pause, work) &&
       !parts.has(pause) &&
       isInFrame(step, pause.frame) &&
       (precedes(steps, pause, step) || isRepeatedWith(pause, step)),

@@ -55,7 +55,7 @@ function moduleOf(code: Code, call: ts.Node): string {
 }
 
 /** Whether the arguments of a call hold BullMQ's option `parent: { id, queue }`. */
-function namesParent(code: Code, site: ts.Node): boolean {
+const namesParent = oncePerView((code, site: ts.Node): boolean => {
   const seen = new Set<ts.Node>();
   const visit = (node: ts.Node): boolean => {
     if (seen.has(node)) return false;
@@ -76,7 +76,7 @@ function namesParent(code: Code, site: ts.Node): boolean {
     return endsOf(code, node).some((end) => enclosingFunction(end) !== null && visit(end));
   };
   return ts.isCallExpression(site) && site.arguments.some(visit);
-}
+});
 
 /** Returns the sites, the calls that take their functions as callbacks, and up to `MAX_DEPTH` levels of callers of the outermost one. */
 function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {

@@ -2,21 +2,30 @@
 import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
-import { ancestorsOf, nodeIn, sharesLoop, type Frame, type Level } from './trace.js';
+import { ancestorsOf, sharesLoop, type Frame, type Level } from './trace.js';
 import { countComparison } from './limits.js';
 
 /** Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none. */
 export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
   countComparison(first.frame);
-  for (let frame: Frame | null = first.frame; frame !== null; frame = frame.parent) {
-    const node = nodeIn(second, frame);
-    if (node !== null)
-      return [
-        { frame, node: nodeIn(first, frame) ?? first.node },
-        { frame, node },
-      ];
+  let { frame: one, node: inOne } = first;
+  let { frame: other, node: inOther } = second;
+  for (let deeper = depthOf(one) - depthOf(other); one !== other; ) {
+    const { parent, site } = deeper > 0 ? one : other;
+    if (parent === null || site === null) return null;
+    if (deeper > 0) [one, inOne, deeper] = [parent, site, deeper - 1];
+    else [other, inOther, deeper] = [parent, site, deeper + 1];
   }
-  return null;
+  return [
+    { frame: one, node: inOne },
+    { frame: one, node: inOther },
+  ];
+}
+
+function depthOf(frame: Frame): number {
+  let depth = 0;
+  for (let each = frame.parent; each !== null; each = each.parent) depth += 1;
+  return depth;
 }
 
 /** True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when unsure. */

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isAssignment, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
-import type { Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { follow, type Bound } from './constants.js';
 import { findInSources, oncePerService } from './sources.js';
 import type { Frame } from './trace.js';
@@ -155,9 +155,9 @@ export function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] 
   return parent === undefined ? [node] : [node, ...lineageOf(code, parent, depth + 1)];
 }
 
-export function subclassesOf(code: Code, base: Class): readonly Class[] {
-  return classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base));
-}
+export const subclassesOf = oncePerView((code, base: Class): readonly Class[] =>
+  classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base)),
+);
 
 /** Resolves an identifier to a class. Behind a barrel file, this works only if the class name is unique. */
 export function classNamed(code: Code, name: ts.Node): Class | undefined {
@@ -168,6 +168,7 @@ export function classNamed(code: Code, name: ts.Node): Class | undefined {
   if (imported === null) return declaredIn(name.getSourceFile(), name.text);
   const exported = imported.exported === undefined || imported.exported === 'default' ? name.text : imported.exported;
   const direct = 'file' in imported ? declaredIn(code.project.source(imported.file), exported) : undefined;
+  if (direct !== undefined) return direct;
   const [only, other] = classesOf(code, null).filter((each) => each.name?.text === exported);
-  return direct ?? (other === undefined ? only : undefined);
+  return other === undefined ? only : undefined;
 }

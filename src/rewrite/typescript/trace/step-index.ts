@@ -1,5 +1,6 @@
-import { oncePerObject } from '../../../core/memo.js';
-import { isPublish, isQuery, isWrite, type Frame, type Step } from './trace.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
+import type { ts } from '../../../core/typescript.js';
+import { isPublish, isQuery, isUnder, isWrite, type Frame, type Level, type Step } from './trace.js';
 
 /** The steps of one kind, such as the writes, in execution order. A trace lists the queries, publishes and calls that a handler runs. */
 class StepList<Kind extends Step> {
@@ -60,6 +61,23 @@ export const indexOf = oncePerObject((steps: readonly Step[]) => {
       positionOf,
     ),
   };
+});
+
+/** Returns the steps that run inside a node of a frame, directly or through calls, in their order. */
+export function stepsUnder(steps: readonly Step[], level: Level): readonly Step[] {
+  return getOrMake(knownUnder(steps, level.frame), level.node, () =>
+    (stepsByFrame(steps).get(level.frame) ?? []).filter((step) => isUnder(step, level)),
+  );
+}
+
+const knownUnder = oncePerPair((_steps: readonly Step[], _frame: Frame) => new Map<ts.Node, readonly Step[]>());
+
+const stepsByFrame = oncePerObject((steps: readonly Step[]): ReadonlyMap<Frame, readonly Step[]> => {
+  const byFrame = new Map<Frame, Step[]>();
+  for (const step of steps)
+    for (let frame: Frame | null = step.frame; frame !== null; frame = frame.parent)
+      getOrMake(byFrame, frame, () => []).push(step);
+  return byFrame;
 });
 
 /** Returns the frames in which some steps run, directly or through calls. */
