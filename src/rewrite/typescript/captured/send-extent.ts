@@ -55,11 +55,11 @@ function otherPaths(code: Code, step: PublishStep): readonly PublishStep[] {
 
 /** Operators on the stand-in stay in the process, and a channel that reports success is not waited for to drain. */
 export function isPartOfSend(step: Step, publish: PublishStep): boolean {
-  if (step.kind !== 'external' || !ts.isCallExpression(step.node)) return false;
   const { transport } = publish.bus;
+  if (transport !== 'nest' && transport !== 'amqp') return false;
+  if (step.kind !== 'external' || !ts.isCallExpression(step.node)) return false;
   if (transport === 'nest') return methodOf(step.node) === 'pipe' && isUnder(publish, step);
   return (
-    transport === 'amqp' &&
     methodOf(step.node) === 'once' &&
     step.node.arguments.some((each) => ts.isStringLiteralLike(each) && each.text === 'drain') &&
     levelsOf(step).some((level) => ancestorsOf(level).some(ts.isIfStatement))

@@ -1,6 +1,14 @@
 /** Finds the statements at which a quiet scope can commit. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf, type FunctionNode } from '../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  isAsync,
+  isFunctionNode,
+  isInside,
+  statementOf,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';

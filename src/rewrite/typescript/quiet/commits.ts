@@ -47,7 +47,12 @@ interface Closer {
 }
 
 /** With `stopsIfStuck`, the plan ends at the first barrier before which no commit fits. */
-export function planCommits(state: PlanState, sends: readonly Send[], holdsWrites: boolean, stopsIfStuck = false): Commits {
+export function planCommits(
+  state: PlanState,
+  sends: readonly Send[],
+  holdsWrites: boolean,
+  stopsIfStuck = false,
+): Commits {
   const { steps } = state;
   const { holds, writes } = chooseWrites(state, sends, holdsWrites);
   const barriers: Step[] = [];

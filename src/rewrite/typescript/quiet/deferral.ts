@@ -1,4 +1,5 @@
 /** Decides which sends wait for the next commit, so that the messages of one write are stored together. */
+import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { eventsOf } from '../captured/event-types.js';
 import { findResultUses } from '../captured/result-rules.js';
@@ -55,7 +56,6 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
  */
 export function findCommitBetween(state: ScopeState, sends: readonly Send[], earlier: Send, later: Send): Step | null {
   const { steps } = state;
-  const { awaits, writes } = indexOf(steps);
   const [first, second] = [earlier.step, later.step];
   if (earlier.isInTransaction || earlier.isPhantom || !mayPrecede(steps, first, second)) return null;
   // A message in a `catch` announces the failure, and not the write.
@@ -67,7 +67,7 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
     isSameRound
       ? precedes(steps, first, step) && precedes(steps, step, second)
       : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
-  const between = writes.all.filter(isBetween);
+  const between = indexOf(steps).writes.all.filter(isBetween);
   if (between.some((write) => runsWith(write, second, between))) return null;
   const { flushAfter } = earlier;
   const isFlushedLater = (flush: Level): boolean =>
@@ -84,12 +84,16 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
       isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external',
     );
   const holdsUp = (pause: Step): boolean =>
-    isInFrame(second, pause.frame) &&
     !sends.some(({ parts }) => parts.has(pause)) &&
     (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
     waits(pause);
-  return awaits.all.find(holdsUp) ?? null;
+  return pausesOnStack(steps, second).find(holdsUp) ?? null;
 }
+
+/** The `await`s of the functions that are running at a step. */
+const pausesOnStack = oncePerPair((steps: readonly Step[], step: Step): readonly Step[] =>
+  indexOf(steps).awaits.all.filter((pause) => isInFrame(step, pause.frame)),
+);
 
 /** The scope defers by route, so a send is deferred together with all that could take one of its routes. */
 function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: readonly Send[]): readonly Send[] {

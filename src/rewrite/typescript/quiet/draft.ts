@@ -1,12 +1,16 @@
 /** Works out what a quiet scope around one span would do, without editing anything. */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
+import { getOrMake } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, type FunctionNode } from '../../../editing/ast.js';
+import { Refusal } from '../../../editing/refusal.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import { ScopeEdits, type ScopeState } from '../captured/scope-edits.js';
 import { checkMovable } from '../captured/wrap.js';
 import type { Code } from '../trace/code.js';
+import { resetComparisons } from '../trace/limits.js';
 import { anchorsOf, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../trace/sync-span.js';
 import { rangeOf, type ExternalStep } from '../trace/trace.js';
@@ -36,13 +40,62 @@ export interface Draft {
   readonly obstacle: string | null;
 }
 
+/** What a span does. Drafts share it if they differ only in the writes that they hold. */
+interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'sends' | 'isInOuterTransaction'> {
+  readonly tracers: readonly Tracer[];
+  /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
+  readonly plans: Map<boolean, Pick<Draft, 'commits' | 'coverage'> | Refusal>;
+}
+
 /** `findings` list only the writes that the scope is to hold. Returns null if they are not statements of one function. */
-export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Finding, ...Finding[]]): Draft | null {
-  const span = spanOf(code, fn, findings);
-  if (span === null) return null;
+export type DraftScope = (findings: HandlerFindings) => Draft | null;
+
+/** Returns a function that drafts scopes for one list of publishes, and traces each span once. */
+export function createDrafter(code: Code, fn: FunctionNode): DraftScope {
+  const readings: SpanReading[] = [];
+  return (findings) => {
+    const span = spanOf(code, fn, findings);
+    if (span === null) return null;
+    const known = readings.find((each) => isSameReading(each, span, findings));
+    const reading = known ?? readSpan(code, fn, span, findings);
+    const [step] = reading.state.steps;
+    if (known === undefined) readings.push(reading);
+    else if (step !== undefined) resetComparisons(step.frame);
+    return toDraft(reading, findings);
+  };
+}
+
+function isSameReading(known: SpanReading, span: Draft['span'], findings: HandlerFindings): boolean {
+  const { statements, chain, callbacks, isInTransaction } = known.span;
+  return (
+    statements.length === span.statements.length &&
+    statements.every((each, at) => each === span.statements[at]) &&
+    chain === span.chain &&
+    callbacks === span.callbacks &&
+    isInTransaction === span.isInTransaction &&
+    known.isInOuterTransaction === hasOuterTransaction(span, findings) &&
+    known.tracers.every((tracer) => tracer.holdsFor(findings))
+  );
+}
+
+function hasOuterTransaction({ statements }: Draft['span'], findings: HandlerFindings): boolean {
+  const isOuter = (write: Write): boolean =>
+    write.order !== 'committed' &&
+    transactionsOf(write).some(
+      (site) => site !== null && !statements.some((each) => isWithin(site.span, rangeOf(each))),
+    );
+  return findings.some(({ writes }) => writes.some(isOuter));
+}
+
+function readSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): SpanReading {
   const { answers } = code.context;
-  const [traced, verdict, moved] = [new Verdict(answers), new Verdict(answers), new Verdict(answers)];
-  const steps = traceSpan(() => new Tracer(code, findings, traced), span);
+  const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
+  const tracers: Tracer[] = [];
+  const steps = traceSpan(() => {
+    const tracer = new Tracer(code, findings, traced);
+    tracers.push(tracer);
+    return tracer;
+  }, span);
   const edits = new ScopeEdits(code, verdict, true);
   const base = {
     code,
@@ -55,28 +108,39 @@ export function draftScope(code: Code, fn: FunctionNode, findings: readonly [Fin
     edits,
   } as const;
   const state = { ...base, steps: withSharedState({ ...base, steps }) };
-  const isOuter = (write: Write): boolean =>
-    write.order !== 'committed' &&
-    transactionsOf(write).some(
-      (site) => site !== null && !span.statements.some((each) => isWithin(site.span, rangeOf(each))),
-    );
-  const isInOuterTransaction = findings.some(({ writes }) => writes.some(isOuter));
-  const hasWrites = findings.some(({ writes }) => writes.length > 0);
+  const isInOuterTransaction = hasOuterTransaction(span, findings);
   const together = planSends(state, isInOuterTransaction, true);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
     together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false, true).stuck.length > 0;
   const sends = isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
+  return { state, span, traced, sends, isInOuterTransaction, tracers, plans: new Map() };
+}
+
+function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
+  const { span, traced, sends, isInOuterTransaction, plans } = reading;
+  const state = { ...reading.state, findings };
+  const hasWrites = findings.some(({ writes }) => writes.length > 0);
+  const moved = new Verdict(state.code.context.answers);
   if ('list' in span) checkMovable(span, moved);
-  const planFor = (own: ScopeState, notice: ExternalStep | null): Draft => {
+  const planFor = (own: ScopeState): Pick<Draft, 'commits' | 'coverage'> => {
     const commits = planCommits(own, sends, hasWrites);
-    const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
-    const coverage = findCoverage(own, sends, commits);
-    return { state: own, span, traced, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+    return { commits, coverage: findCoverage(own, sends, commits) };
   };
-  const draft = planFor(state, null);
-  const notice = findMovableNotice(state, sends, draft.coverage.gaps);
-  return notice === null ? draft : planFor({ ...state, steps: state.steps.filter((step) => step !== notice) }, notice);
+  const plan = getOrMake(plans, hasWrites, () => {
+    try {
+      return planFor(state);
+    } catch (error) {
+      if (error instanceof Refusal) return error;
+      throw error;
+    }
+  });
+  if (plan instanceof Refusal) throw plan;
+  const notice = findMovableNotice(state, sends, plan.coverage.gaps);
+  const own = notice === null ? state : { ...state, steps: state.steps.filter((step) => step !== notice) };
+  const { commits, coverage } = notice === null ? plan : planFor(own);
+  const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
+  return { state: own, span, traced, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
 /** Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the publish. */

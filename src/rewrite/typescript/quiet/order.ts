@@ -5,7 +5,17 @@ import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { cannotFollow, meetingOf } from '../trace/branches.js';
 import { findExits } from '../trace/exits.js';
 import { indexOf } from '../trace/step-index.js';
-import { ancestorsOf, isInFrame, isUnder, levelsOf, sharesLoop, type Frame, type FrameKind, type Level, type Step } from '../trace/trace.js';
+import {
+  ancestorsOf,
+  isInFrame,
+  isUnder,
+  levelsOf,
+  sharesLoop,
+  type Frame,
+  type FrameKind,
+  type Level,
+  type Step,
+} from '../trace/trace.js';
 
 /** True if `first` comes before `second` in the trace, and one run can reach both. */
 export function precedes(steps: readonly Step[], first: Step, second: Step): boolean {

@@ -11,7 +11,7 @@ import { checkDatabase } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
 import { anchorsOf, covers } from '../trace/span.js';
 import { rangeOf } from '../trace/trace.js';
-import { draftScope, type Draft } from './draft.js';
+import { createDrafter, type Draft, type DraftScope } from './draft.js';
 
 /** A scope of the handler. */
 export interface Part {
@@ -31,7 +31,9 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
   const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
   const whole =
-    groups.length > 1 && findings.every((each) => nearestWrite(each) >= 0) ? tryWhole(code, fn, findings) : null;
+    groups.length > 1 && findings.every((each) => nearestWrite(each) >= 0)
+      ? tryWhole(code, fn, findings, createDrafter(code, fn))
+      : null;
   if (whole !== null) return [whole];
   const parts: Part[] = [];
   for (const group of groups) {
@@ -54,8 +56,8 @@ function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Par
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
-function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
-  const { draft } = tryFrom(code, fn, findings, -1);
+function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draftScope: DraftScope): Part | null {
+  const { draft } = tryFrom(code, fn, findings, -1, draftScope);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
   return isQuiet && isOnOneDatabase(draft) ? { findings, draft, protection: 'all-writes', obstacle: null } : null;
@@ -70,12 +72,13 @@ function isOnOneDatabase({ state }: Draft): boolean {
 
 function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
   const starts = startsOf(code, fn, findings);
-  const whole = starts.length > 1 ? tryWhole(code, fn, findings) : null;
+  const draftScope = createDrafter(code, fn);
+  const whole = starts.length > 1 ? tryWhole(code, fn, findings, draftScope) : null;
   if (whole !== null) return whole;
   let best: Draft | null = null;
   let obstacle: string | null = null;
   for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
-    const tried = tryFrom(code, fn, findings, start);
+    const tried = tryFrom(code, fn, findings, start, draftScope);
     obstacle = tried.obstacle;
     // Nothing waits for these writes, but it may for an earlier one.
     if (obstacle !== null && tried.draft?.commits.writes.length === 0) continue;
@@ -87,13 +90,7 @@ function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Pa
     if (hasLastWrites)
       return { findings, draft: best, protection: protection === 'gap' ? 'gap' : 'last-write', obstacle };
   }
-  const draft =
-    best ??
-    draftScope(
-      code,
-      fn,
-      withWrites(findings, () => false),
-    );
+  const draft = best ?? draftScope(withWrites(findings, () => false));
   // A message that precedes all writes has nothing to commit with.
   return draft === null ? null : { findings, draft, protection: starts.length === 0 ? 'all-writes' : 'gap', obstacle };
 }
@@ -110,13 +107,14 @@ function tryFrom(
   fn: FunctionNode,
   findings: HandlerFindings,
   start: number,
+  draftScope: DraftScope,
 ): { readonly draft: Draft | null; readonly obstacle: string | null } {
   try {
     const held = withWrites(
       findings,
       (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
     );
-    const draft = draftScope(code, fn, held);
+    const draft = draftScope(held);
     return {
       draft,
       obstacle: draft === null ? 'The write and the publish are not statements of one function.' : draft.obstacle,

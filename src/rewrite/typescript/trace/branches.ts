@@ -10,7 +10,7 @@ export function meetingOf(first: Level, second: Level): readonly [Level, Level] 
   countComparison(first.frame);
   let { frame: one, node: inOne } = first;
   let { frame: other, node: inOther } = second;
-  for (let deeper = depthOf(one) - depthOf(other); one !== other; ) {
+  for (let deeper = depthOf(one) - depthOf(other); one !== other;) {
     const { parent, site } = deeper > 0 ? one : other;
     if (parent === null || site === null) return null;
     if (deeper > 0) [one, inOne, deeper] = [parent, site, deeper - 1];

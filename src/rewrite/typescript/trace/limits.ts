@@ -20,6 +20,11 @@ export function countComparison(frame: Frame): void {
     refuseSpan(root, 'has too many branches with queries and calls');
 }
 
+/** Gives another plan on the same trace the whole limit. */
+export function resetComparisons(frame: Frame): void {
+  workOf(rootOf(frame)).comparisons = 0;
+}
+
 function rootOf(frame: Frame): Frame {
   let root = frame;
   while (root.parent !== null) root = root.parent;

@@ -1,20 +1,18 @@
-import type { Finding, ResolvedCall } from '../../../core/finding.js';
-import { isSameSpan } from '../../../core/place.js';
+import type { ResolvedCall } from '../../../core/finding.js';
 import type { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
-import { isQuery, rangeOf, type Step } from './trace.js';
+import { isQuery, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
 /** Cross-checks the tracer: returns the kind of effect that the scan found in a library call but its traced `steps` lack, or null. */
 export function findMissedEffect(
   code: Code,
-  findings: readonly Finding[],
-  call: ResolvedCall & { readonly node: ts.CallExpression },
+  call: ResolvedCall,
+  node: ts.CallExpression,
   steps: readonly Step[],
 ): 'query' | 'publish' | null {
-  const { node } = call;
   const { read, write, publish } = call.effects;
   if (!read && !write && !publish) return null;
   // `Boolean(callback)` does not call its argument.
@@ -25,9 +23,5 @@ export function findMissedEffect(
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
   const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
-  const isOwn = findings.some((each) =>
-    [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
-  );
-  if (isOwn || !(lacksQuery || lacksPublish)) return null;
-  return lacksQuery ? 'query' : 'publish';
+  return lacksQuery ? 'query' : lacksPublish ? 'publish' : null;
 }

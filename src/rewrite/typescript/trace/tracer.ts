@@ -1,5 +1,5 @@
 import type { Finding, FunctionRef, ResolvedCall } from '../../../core/finding.js';
-import { isWithin } from '../../../core/place.js';
+import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -45,6 +45,8 @@ import { callbackQuestion } from '../../engine/questions/calls.js';
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
 
+type FindingsTest = (findings: readonly Finding[]) => boolean;
+
 /**
  * Lists the steps (queries, publishes, external calls, awaits, throws) of a span, through every project function that it calls.
  * The span is the statements that a rewrite will wrap in an outbox scope, which is one transaction. Obstacles go to `verdict`.
@@ -66,6 +68,7 @@ export class Tracer {
   private skipped: Level[] | null = [];
   /** Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is refused. */
   private readonly listed = new Map<FunctionNode, ts.CallExpression>();
+  private readonly answers: { readonly test: FindingsTest; readonly answer: boolean }[] = [];
 
   constructor(
     private readonly code: Code,
@@ -94,6 +97,18 @@ export class Tracer {
     return this.steps;
   }
 
+  /** True if the trace would be the same for these findings, which differ from its own only in their writes. */
+  holdsFor(findings: readonly Finding[]): boolean {
+    return this.answers.every(({ test, answer }) => test(findings) === answer);
+  }
+
+  /** Every test that looks at the findings' writes goes through here, so that `holdsFor` can repeat it. */
+  private ask(test: FindingsTest): boolean {
+    const answer = test(this.findings);
+    this.answers.push({ test, answer });
+    return answer;
+  }
+
   /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
   private skips(node: ts.Node, frame: Frame): boolean {
     if (
@@ -104,8 +119,9 @@ export class Tracer {
       !isRuledOut(node, frame)
     )
       return false;
-    if (this.findings.some(({ publish, writes }) => [publish, ...writes].some((each) => leadsTo(node, each))))
-      return false;
+    const leadsToEffect = ({ publish, writes }: Finding): boolean =>
+      [publish, ...writes].some((each) => leadsTo(node, each));
+    if (this.ask((findings) => findings.some(leadsToEffect))) return false;
     this.contextual += 1;
     this.skipped.push({ node, frame });
     return true;
@@ -158,7 +174,7 @@ export class Tracer {
     if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
     const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
-    if ((isFirstWrite && !isTimer) || !isIndependentOfEvents(node, this.findings)) return;
+    if ((isFirstWrite && !isTimer) || !this.ask((findings) => isIndependentOfEvents(node, findings))) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
     for (const fn of [...this.listed.keys()].slice(before.listed)) this.listed.delete(fn);
@@ -228,7 +244,7 @@ export class Tracer {
     if (
       this.code.isJoined &&
       chain.links[0].method === 'afterCommit' &&
-      isIndependentOfEvents(chain.node, this.findings)
+      this.ask((findings) => isIndependentOfEvents(chain.node, findings))
     )
       return;
     const query = readQuery(this.code, chain, frame, this.verdict);
@@ -477,8 +493,11 @@ export class Tracer {
   private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
-    const missed = findMissedEffect(this.code, this.findings, { ...call, node }, this.steps.slice(before));
+    const missed = findMissedEffect(this.code, call, node, this.steps.slice(before));
     if (missed === null || [...this.listed.values()].includes(node)) return;
+    const isAtCall = ({ publish, writes }: Finding): boolean =>
+      [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
+    if (this.ask((findings) => findings.some(isAtCall))) return;
     this.verdict.refuse(
       'unknown-call',
       `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
