@@ -3,7 +3,7 @@
 //   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']
 //   --against <build>  a built checkout of another version, whose cold scan is timed in the same run
 //   --cold             only the cold text scan
-//   --rewrite '<arguments>'  also `rewrite <arguments>` after a scan. The folder needs its outbox table already.
+//   --rewrite '<arguments>'  also `rewrite <arguments>` and `rewrite --all`, cold and after a scan. The folder needs its outbox table already.
 //                      The copy has no node_modules, so there is no type check.
 // Ratios are to the cold text scan.
 // For a project with a composer.json, it also times a process that only parses the PHP files.
@@ -39,6 +39,12 @@ const run = (command) => measure(command, folder);
 const json = [...scan, '--format', 'json'];
 const emptyCache = () => rmSync(path.join(temporary, 'outboxify'), { recursive: true, force: true });
 
+/** Pairs of one rewrite and of all, with the cache of a scan and with none. */
+const rewrites = (rewrite === undefined || isColdOnly ? [] : [['', undefined], [', cold', emptyCache]]).map(([state, before]) => [
+  { name: `one rewrite${state}`, command: [...scan.slice(0, -1), 'rewrite', ...rewrite.split(' ')], before, after: expectDiff },
+  { name: `all rewrites${state}`, command: [...scan.slice(0, -1), 'rewrite', '--all'], before },
+]);
+
 /** Returns the commands that follow a cold scan, in their order. The file that changes is the first one with a finding. */
 function laterCommands() {
   const [first] = JSON.parse(run([...scan, '--format', 'sarif']).stdout).runs[0].results;
@@ -58,7 +64,7 @@ function laterCommands() {
     { name: 'JSON, cold', command: json, before: emptyCache },
     { name: 'JSON, nothing changed', command: json },
     { name: 'nothing changed', command: scan },
-    ...(rewrite === undefined ? [] : [{ name: 'one rewrite', command: [...scan.slice(0, -1), 'rewrite', ...rewrite.split(' ')], after: expectDiff }]),
+    ...rewrites.flat(),
     edited('one file edited', beforePublish('return;')),
   ];
 }
@@ -95,6 +101,7 @@ const withRatio = (each, field) => [median(each, field).toFixed(2), (median(each
 const printRow = (name, ...cells) => console.log(name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join(''));
 printRow('', 'wall s', 'ratio', 'CPU s', 'ratio', 'peak MB');
 for (const each of scans) printRow(each.name, ...withRatio(each, 'seconds'), ...withRatio(each, 'cpu'), median(each, 'megabytes'));
+for (const [one, all] of rewrites) console.log(`${all.name}: ${(median(all, 'cpu') / median(one, 'cpu')).toFixed(2)} times the CPU of one`);
 for (const each of searches) {
   if (results.get(each).includes(null)) console.log(`${each.name}: not installed`);
   else console.log(`${each.name}: ${median(each, 'seconds').toFixed(2)} s; a cold scan takes ${(median(cold, 'seconds') / median(each, 'seconds')).toFixed(1)} times as long`);
