@@ -10,7 +10,7 @@ import { goesToExchange } from './handlers.js';
 import { gateReason } from './reasons.js';
 import { isNamed, subscribersOf } from './subscriptions.js';
 import { findUnstampedMessages, type UnstampedMessage } from '../rewrite/php/unstamped-messages.js';
-import { mayHaveIdOnlyBeside, hasIdInBody } from '../rewrite/typescript/rules/id-place.js';
+import { mayHaveIdOnlyInHeader, hasIdInBody } from '../rewrite/typescript/rules/id-place.js';
 import { findUnreadIds, type Checkout, type UnreadCause } from './unread-ids.js';
 import { isPhp } from '../rewrite/engine/languages.js';
 
@@ -72,7 +72,7 @@ function findInJavaScript(
     const { file, line } = publish.path[0] ?? publish;
     const { destination } = publish;
     const project = projectOf(workspace);
-    if (!isPhp(file) && mayHaveIdOnlyBeside(project, finding) && !hasIdInBody(project, publish)) return [];
+    if (!isPhp(file) && mayHaveIdOnlyInHeader(project, finding) && !hasIdInBody(project, publish)) return [];
     if (isPhp(file) || findBareBody(project, publish) === null)
       return stage === 'legacy' ? withoutId({ ...publish, file, line }, handler.span, 'legacy') : [];
     // A wrapper that passes on only the body loses a header's id.

@@ -5,7 +5,7 @@ import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
 import { projectOf } from '../editing/project.js';
 import { isPhp } from '../rewrite/engine/languages.js';
-import { mayHaveIdOnlyBeside } from '../rewrite/typescript/rules/id-place.js';
+import { mayHaveIdOnlyInHeader } from '../rewrite/typescript/rules/id-place.js';
 import { findHeaderObstacle, type HeaderObstacle } from '../rewrite/typescript/rules/inbox-headers.js';
 import { resolveServices } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -36,7 +36,9 @@ export function findUnreadIds(
   if (guarded.length === 0) return [];
   const project = projectOf(checkout.workspace);
   return findings
-    .filter((finding) => isForOutbox(finding) && !isPhp(finding.handler.file) && mayHaveIdOnlyBeside(project, finding))
+    .filter(
+      (finding) => isForOutbox(finding) && !isPhp(finding.handler.file) && mayHaveIdOnlyInHeader(project, finding),
+    )
     .flatMap((finding) => {
       const { destination, path } = finding.publish;
       const { file, line } = path[0] ?? finding.publish;

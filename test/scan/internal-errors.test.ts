@@ -1,7 +1,7 @@
 import { afterAll, expect, it, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import type * as namedCalls from '../../src/analysis/run/named-calls.js';
-import type * as unitOfWork from '../../src/analysis/effects/unit-of-work.js';
+import type * as namedCalls from '../../src/analysis/interpreter/named-calls.js';
+import type * as unitOfWork from '../../src/analysis/models/orm/unit-of-work.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { notReadProblems } from '../../src/plan/not-read.js';
 import { defaultConfig } from '../../src/workspace/config.js';
@@ -10,21 +10,21 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 // The interpreter throws at every call of `explode()`.
 vi.mock('../../src/analysis/interpreter/named-calls.js', async (importOriginal) => {
   const original = await importOriginal<typeof namedCalls>();
-  const byItsName: typeof original.byItsName = (machine, frame, fact) => {
+  const expandComputedCall: typeof original.expandComputedCall = (machine, frame, fact) => {
     if (fact.callee.kind === 'name' && fact.callee.name === 'explode') throw new TypeError('injected fault');
-    return original.byItsName(machine, frame, fact);
+    return original.expandComputedCall(machine, frame, fact);
   };
-  return { ...original, byItsName };
+  return { ...original, expandComputedCall };
 });
 
 // The walk throws for every entry that itself writes to the table `mines`.
 vi.mock('../../src/analysis/models/orm/unit-of-work.js', async (importOriginal) => {
   const original = await importOriginal<typeof unitOfWork>();
-  const flushedBehind: typeof original.flushedBehind = (machine, nodes) => {
+  const withPossibleFlush: typeof original.withPossibleFlush = (machine, nodes) => {
     if (nodes.some((node) => node.kind === 'write' && node.target === 'mines')) throw new TypeError('injected fault');
-    return original.flushedBehind(machine, nodes);
+    return original.withPossibleFlush(machine, nodes);
   };
-  return { ...original, flushedBehind };
+  return { ...original, withPossibleFlush };
 });
 
 // A mock would outlive this file in the shared worker.

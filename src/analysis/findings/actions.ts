@@ -14,11 +14,11 @@ const heard = new WeakMap<ServiceAction, Listener>();
 /** The functions of services that answer a request, `ctx.call('orders.place')`: whoever asks waits for what they do. */
 export function actionsFor(state: InterpreterState, effect: PublishEffect): readonly Listener[] {
   return nearest(state, effect).flatMap((action) => {
-    const { does } = action;
-    if (!('kind' in does)) return [];
+    const { implementation } = action;
+    if (!('kind' in implementation)) return [];
     const known = heard.get(action) ?? {
-      value: does,
-      fact: state.program.functionFact(does.file, does.id),
+      value: implementation,
+      fact: state.program.functionFact(implementation.file, implementation.id),
       name: '',
       bus: effect.bus,
       destination: effect.destination,
@@ -44,7 +44,7 @@ function writeOf(
   { span, line, awaited, destination }: PublishEffect,
   actions: readonly ServiceAction[],
 ): WriteEffect | null {
-  const [does] = actions.flatMap((action) => ('kind' in action.does ? [] : [action.does]));
+  const [does] = actions.flatMap((action) => ('kind' in action.implementation ? [] : [action.implementation]));
   const operation = (destination ?? '').split('.').at(-1) ?? '';
   return does === undefined
     ? null

@@ -14,7 +14,7 @@ import { closureOf, handOver } from '../interpreter/closures.js';
 import { instanceOf } from '../interpreter/instances.js';
 import { fieldValue, methodOf } from '../interpreter/members.js';
 import { moduleFrame } from '../interpreter/modules.js';
-import { classesWith } from '../interpreter/prototypes.js';
+import { classesUsingAsMethod } from '../interpreter/prototypes.js';
 import { registersRoutes } from '../interpreter/registrations.js';
 import { functionRef, homeOf, type InterpreterState, type Summary } from '../interpreter/state.js';
 import { collect, runSteps } from '../interpreter/steps.js';
@@ -32,7 +32,7 @@ import { middlewareState } from '../models/middleware/middlewares.js';
 import { recordWrites, type SeenWrites } from '../models/orm/firing-writes.js';
 import { noteDecoratorHooks } from '../models/orm/hook-registrations.js';
 import { findHook, ormHooks, withHookedWrite } from '../models/orm/hooks.js';
-import { flushedBehind } from '../models/orm/unit-of-work.js';
+import { withPossibleFlush } from '../models/orm/unit-of-work.js';
 import type { Around } from '../paths/around.js';
 import { condenser, mayPublish } from '../paths/condense.js';
 import { followingLookupsOnce } from '../paths/lookups.js';
@@ -157,7 +157,7 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
             inDispatch(
               file,
               fact,
-              flushedBehind(state, withHookedWrite(state, { file, fact, nodes: summary.nodes }, seenWrites)),
+              withPossibleFlush(state, withHookedWrite(state, { file, fact, nodes: summary.nodes }, seenWrites)),
             ),
           { isCut: candidate.isCut },
         ),
@@ -336,11 +336,11 @@ function withoutPrivate(found: Walk, isPrivate: (publish: Occurrence<PublishEffe
 
 /** Runs those again that leave something to be told later, now that it is known who does. */
 function withToldLater(state: InterpreterState, candidates: readonly Candidate[]): readonly Candidate[] {
-  busState(state).tellers = findDeferredPublishers(state, candidates, {
+  busState(state).deferredPublishers = findDeferredPublishers(state, candidates, {
     isTimed: ({ file, id }) => entryOf(state, file, state.program.functionFact(file, id)) === 'cron',
     isAtEnd: (value) => state.model.runsAtEnd(state, value) ?? isMiddleware(state, value),
   });
-  if (busState(state).tellers.size === 0) return candidates;
+  if (busState(state).deferredPublishers.size === 0) return candidates;
   for (const summaries of [state.summaries, ...[...state.accounts.values()].map(({ givenUp }) => givenUp)])
     for (const [key, summary] of summaries) if (addsToDeferredList(state, summary)) summaries.delete(key);
   return candidates.flatMap((c) => (addsToDeferredList(state, c.summary) ? (candidateOf(state, c.value) ?? []) : c));
@@ -418,7 +418,7 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
     return summarizeFunction(state, { value, args, home, isEntry: true });
   };
   const summary = guarded(state, value.file, run, null);
-  if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.inVain += 1;
+  if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.exhausted += 1;
   if (summary !== null) handOver(state, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }
@@ -457,7 +457,7 @@ const MOST_SUBCLASSES = 50;
 
 /** What `this` may be: an instance of each class that can be made and has the function, by itself or from a base. */
 function selvesOf(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] {
-  const owners = fact.classId === null ? classesWith(state, file, fact.id) : [];
+  const owners = fact.classId === null ? classesUsingAsMethod(state, file, fact.id) : [];
   if (fact.classId === null)
     return owners.length === 0
       ? [state.owners.get(functionKey(file, fact.id)) ?? UNKNOWN]

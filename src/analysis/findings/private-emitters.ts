@@ -5,7 +5,7 @@ import { allSteps, expressionsBelow, expressionsOf, partsOf, visitSteps } from '
 import type { PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { STORING_METHOD } from '../heuristics/buses.js';
-import { madeAt } from '../interpreter/allocation-sites.js';
+import { allocationSitesOf } from '../interpreter/allocation-sites.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { functionKey } from '../symbols/keys.js';
 import type { ClassRef, Program } from '../symbols/program.js';
@@ -67,7 +67,7 @@ function makersOf({ program }: InterpreterState, made: string): readonly string[
 
 function makersOfClass(program: Program, ref: ClassRef, depth: number): readonly string[] | null {
   if (depth > DEEPEST) return null;
-  const all = madeAt(program, ref).map(({ file, start }) => makersAt(program, file, start, depth));
+  const all = allocationSitesOf(program, ref).map(({ file, start }) => makersAt(program, file, start, depth));
   return all.includes(null) ? null : [...new Set(all.flatMap((each) => each ?? []))];
 }
 

@@ -22,7 +22,7 @@ interface Site {
   /** The enclosing function; null at the top level of a module. */
   readonly home: FunctionFact | null;
   readonly args: readonly Expression[];
-  /** `file:offset`. A class reference has the same string as its `madeAt` if the instance was allocated here. */
+  /** `file:offset`. A class reference has the same string as its `allocationSitesOf` if the instance was allocated here. */
   readonly key: string;
 }
 
@@ -37,7 +37,7 @@ const MOST_SITES = 12;
 const DEEPEST = 4;
 
 /** How far the tracing of an argument has got. `depth` counts the levels of callers followed so far. */
-interface Asked {
+interface Tracing {
   readonly depth: number;
   /** The subclass being resolved, if the expression is in one of its base classes. */
   readonly heir: ClassRef | null;
@@ -51,42 +51,45 @@ export function inferConstructorArgument(
   heir: ClassRef = ref,
 ): Value {
   // Most precise first: the instance's own `new`, then the subclass's sites, then all sites of the class.
-  const there =
+  const ownSites =
     heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
-  if (there.length > 0) return givenTo(state, there, index, { depth: 0, heir: null });
-  const own = givenTo(state, superCallSites(state, ref, heir), index, { depth: 0, heir });
-  return own.kind === 'unknown'
-    ? givenTo(state, constructedAt(state.program, ref), index, { depth: 0, heir: null })
-    : own;
+  if (ownSites.length > 0) return argumentsAt(state, ownSites, index, { depth: 0, heir: null });
+  const viaSubclass = argumentsAt(state, superCallSites(state, ref, heir), index, { depth: 0, heir });
+  return viaSubclass.kind === 'unknown'
+    ? argumentsAt(state, constructedAt(state.program, ref), index, { depth: 0, heir: null })
+    : viaSubclass;
 }
 
 /** Returns the sites that pass arguments from `heir` to the base constructor: an intermediate `super('order.placed')`, or else `new Heir(…)`. */
 function superCallSites(state: InterpreterState, ref: ClassRef, heir: ClassRef): readonly Site[] {
   const chain = chainOf(state, heir);
   const at = chain.findIndex(({ file, id }) => file === ref.file && id === ref.id);
-  const between = chain
+  const intermediate = chain
     .slice(0, Math.max(at, 0))
     .findLast((cls) => state.program.classFact(cls).constructorId !== null);
-  if (between !== undefined) return sitesIn(state.program).get(superOf(between)) ?? [];
+  if (intermediate !== undefined) return sitesIn(state.program).get(superOf(intermediate)) ?? [];
   return at > 0 ? constructedAt(state.program, heir) : [];
 }
 
 /** True if some `new` omits this constructor argument, so that its default value applies. */
-export function isLeftOut(state: InterpreterState, ref: ClassRef, index: number): boolean {
+export function isArgumentOmitted(state: InterpreterState, ref: ClassRef, index: number): boolean {
   return constructedAt(state.program, ref).some(
     ({ args }) => args.length <= index && !args.some(({ kind }) => kind === 'spread'),
   );
 }
 
 /** True if some `new` may pass this constructor argument. */
-export function isHandedIn(state: InterpreterState, ref: ClassRef, index: number): boolean {
+export function isArgumentPassed(state: InterpreterState, ref: ClassRef, index: number): boolean {
   return constructedAt(state.program, ref).some(
     ({ args }) => args.length > index || args.some(({ kind }) => kind === 'spread'),
   );
 }
 
 /** Returns every allocation site of a class or its subclasses. */
-export function madeAt(program: Program, ref: ClassRef): readonly { readonly file: string; readonly start: number }[] {
+export function allocationSitesOf(
+  program: Program,
+  ref: ClassRef,
+): readonly { readonly file: string; readonly start: number }[] {
   return program
     .concreteClasses({ kind: 'class', ...ref })
     .flatMap((cls) => sitesIn(program).get(symbolKey({ kind: 'class', ...cls })) ?? [])
@@ -94,7 +97,7 @@ export function madeAt(program: Program, ref: ClassRef): readonly { readonly fil
 }
 
 /** True if the class is instantiated directly, or a subclass calls its constructor. */
-export function isMade(program: Program, ref: ClassRef): boolean {
+export function isInstantiated(program: Program, ref: ClassRef): boolean {
   return sitesIn(program).has(symbolKey({ kind: 'class', ...ref }));
 }
 
@@ -111,22 +114,22 @@ function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
   const key = symbolKey({ kind: 'class', ...ref });
   let found = sites.get(key);
   if (found === undefined) {
-    const below = program
+    const subclasses = program
       .concreteClasses({ kind: 'class', ...ref })
       .filter((cls) => program.classFact(cls).constructorId === null);
-    const keys = new Set([key, ...below.map((cls) => symbolKey({ kind: 'class', ...cls }))]);
+    const keys = new Set([key, ...subclasses.map((cls) => symbolKey({ kind: 'class', ...cls }))]);
     sites.set(key, (found = [...keys].flatMap((each) => sitesIn(program).get(each) ?? []).slice(0, MOST_SITES)));
   }
   return found;
 }
 
 /** Returns the union of the arguments at position `index` of these sites; unknown if all are unknown or `undefined`. */
-function givenTo(state: InterpreterState, sites: readonly Site[], index: number, asked: Asked): Value {
+function argumentsAt(state: InterpreterState, sites: readonly Site[], index: number, asked: Tracing): Value {
   const given = union(...sites.map((site) => plain(argumentAt(state, site, index, asked))));
   return alternatives(given).every(({ kind }) => kind === 'unknown' || kind === 'undefined') ? UNKNOWN : given;
 }
 
-function argumentAt(state: InterpreterState, { file, home, args }: Site, index: number, asked: Asked): Value {
+function argumentAt(state: InterpreterState, { file, home, args }: Site, index: number, asked: Tracing): Value {
   const arg = args[index];
   return arg === undefined || args.slice(0, index + 1).some(({ kind }) => kind === 'spread')
     ? UNKNOWN
@@ -139,7 +142,7 @@ export function valueAt(
   file: string,
   home: FunctionFact | null,
   e: Expression,
-  asked: Asked = { depth: 0, heir: null },
+  asked: Tracing = { depth: 0, heir: null },
 ): Value {
   const key = `?${file}:${e.start}:${e.end}`;
   if (state.running.has(key)) return UNKNOWN;
@@ -156,7 +159,7 @@ function frameAt(
   state: InterpreterState,
   file: string,
   fact: FunctionFact,
-  { arg, asked }: { readonly arg: Expression; readonly asked: Asked },
+  { arg, asked }: { readonly arg: Expression; readonly asked: Tracing },
 ): Frame {
   const chain: FunctionFact[] = [fact];
   for (let parent = fact.parent; parent !== null && chain[0]?.classId === null; parent = chain[0]?.parent ?? null)
@@ -192,7 +195,7 @@ function bindNeededParameters(
   state: InterpreterState,
   frame: Frame,
   fact: FunctionFact,
-  { needed, asked }: { readonly needed: ReadonlySet<string>; readonly asked: Asked },
+  { needed, asked }: { readonly needed: ReadonlySet<string>; readonly asked: Tracing },
 ): void {
   fact.parameters.forEach((parameter, index) => {
     const { binding } = parameter;
@@ -207,7 +210,7 @@ function parameterOf(
   file: string,
   fact: FunctionFact,
   index: number,
-  { depth, heir }: Asked,
+  { depth, heir }: Tracing,
 ): Value {
   const parameter = fact.parameters[index];
   if (parameter === undefined) return UNKNOWN;
@@ -222,7 +225,7 @@ function parameterOf(
   const declared = typeValue(state, file, parameter.type);
   return declared.kind !== 'unknown' || depth >= DEEPEST
     ? declared
-    : givenTo(
+    : argumentsAt(
         state,
         (sitesIn(state.program).get(`function:${functionKey(file, fact.id)}`) ?? []).slice(0, MOST_SITES),
         index,
@@ -274,10 +277,10 @@ function namesInto(state: InterpreterState, file: string, names: Set<string>): (
   return visit;
 }
 
-const sitesIn = oncePerObject(indexOf);
+const sitesIn = oncePerObject(indexSites);
 
 /** Indexes all calls and `new` expressions by callee. A `super(…)` call is listed under the base class and under `superOf` its own class. */
-function indexOf(program: Program): Map<string, Site[]> {
+function indexSites(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
   const note =
     (facts: FileFacts, home: FunctionFact | null) =>
@@ -285,9 +288,9 @@ function indexOf(program: Program): Map<string, Site[]> {
       if (e.kind !== 'new' && e.kind !== 'call') return;
       const called = calledBy(program, facts.file, home, e);
       if (called === null) return;
-      const above =
+      const superKeys =
         e.callee.kind === 'super' && home?.classId != null ? [superOf({ file: facts.file, id: home.classId })] : [];
-      for (const key of [called.key, ...above]) {
+      for (const key of [called.key, ...superKeys]) {
         const list = index.get(key) ?? [];
         list.push({ file: facts.file, home, args: called.args, key: siteKey(facts.file, e) });
         index.set(key, list);
@@ -320,11 +323,11 @@ function calledBy(
   }
   // `Base.call(this, db)`
   if (callee.kind === 'member' && callee.name === 'call' && args[0]?.kind === 'this')
-    return named(program, file, callee.object, args.slice(1));
-  return named(program, file, callee, args); // a function that makes objects may be called without `new`
+    return toIndexEntry(program, file, callee.object, args.slice(1));
+  return toIndexEntry(program, file, callee, args); // a function that makes objects may be called without `new`
 }
 
-function named(
+function toIndexEntry(
   program: Program,
   file: string,
   callee: Expression,

@@ -9,6 +9,6 @@ const imported = new WeakMap<Program, ReadonlySet<string>>();
 /** Returns the type of the ambient transaction's handle: the entry of `besides` for an ORM package that the project imports, else `yields`. */
 export function handleType({ program }: InterpreterState, { yields, besides = {} }: OfAdapter): ExternalName {
   const modules = getOrMake(imported, program, () => program.importedModules());
-  const beside = Object.keys(besides).find((module) => modules.has(module));
-  return (beside === undefined ? undefined : besides[beside]) ?? yields;
+  const ormPackage = Object.keys(besides).find((module) => modules.has(module));
+  return (ormPackage === undefined ? undefined : besides[ormPackage]) ?? yields;
 }

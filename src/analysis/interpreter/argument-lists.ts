@@ -57,10 +57,11 @@ export function alignCallback({ args, fact }: Call, { parameters }: FunctionFact
 
 /** True if a function signals completion through a callback: its last argument, or the one that `promisify` would add. */
 export function callsBack({ isAsync, parameters }: FunctionFact, args: readonly Value[]): boolean {
-  const [last, given] = [parameters.at(-1)?.binding, args.at(-1)];
+  const [last, lastArgument] = [parameters.at(-1)?.binding, args.at(-1)];
   return (
     !isAsync &&
-    ((given !== undefined && isCallback(given)) || (last?.kind === 'name' && CALLBACK_PARAMETER.test(last.name)))
+    ((lastArgument !== undefined && isCallback(lastArgument)) ||
+      (last?.kind === 'name' && CALLBACK_PARAMETER.test(last.name)))
   );
 }
 

@@ -51,7 +51,7 @@ export function writtenAt(args: readonly Expression[], path: ArgumentPath): Expr
 }
 
 /** True if the call passes the property at a path, inline or in the argument's value. Always true for a position. */
-export function isGiven(call: Call, path: ArgumentPath): boolean {
+export function isArgumentPresent(call: Call, path: ArgumentPath): boolean {
   if (typeof path === 'number' || expressionAt(call, path) !== null) return true;
   const object = call.args[path.argument];
   const fields = object?.kind === 'object' ? object.fields : object?.kind === 'external' ? object.extra : null;
@@ -71,29 +71,29 @@ export function allTexts(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[
 }
 
 /** Returns the SQL of a string, a prepared statement or an array of them: `db.batch([db.prepare('INSERT …'), …])`. */
-function statementsIn(given: Value): readonly string[] {
-  return alternatives(given).flatMap((value) => {
+function statementsIn(arg: Value): readonly string[] {
+  return alternatives(arg).flatMap((value) => {
     if (value.kind === 'array') return value.items.flatMap(statementsIn);
-    return value.kind === 'external' ? (value.sql ?? []) : (wholeText(value) ?? []);
+    return value.kind === 'external' ? (value.sql ?? []) : (nonEmptyText(value) ?? []);
   });
 }
 
 /** Returns the possible strings in a field of an object, with `${}` for an unknown one. Empty if none is known. */
-function textsOfFields(given: Value, name: string): readonly string[] {
-  const texts = alternatives(given).flatMap((object) => {
+function textsOfFields(arg: Value, name: string): readonly string[] {
+  const texts = alternatives(arg).flatMap((object) => {
     const field =
       object.kind === 'object'
         ? object.fields.get(name)
         : object.kind === 'external'
           ? object.extra?.get(name)
           : undefined;
-    return field === undefined ? [] : alternatives(field).map(wholeText);
+    return field === undefined ? [] : alternatives(field).map(nonEmptyText);
   });
   return texts.some((text) => text !== null) ? texts.map((text) => text ?? '${}') : [];
 }
 
 /** Returns the text of a string or template; null if it is empty or another kind of value. */
-function wholeText(value: Value): string | null {
+function nonEmptyText(value: Value): string | null {
   const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : '';
   return text === '' ? null : text;
 }
@@ -117,8 +117,8 @@ function hasKnownText(text: string): boolean {
   return /[\p{L}\p{N}]/u.test(text.replaceAll('${}', ''));
 }
 
-function firstText(given: Value): string | null {
-  for (const value of alternatives(given)) {
+function firstText(arg: Value): string | null {
+  for (const value of alternatives(arg)) {
     const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : null;
     if (text !== null && hasKnownText(text)) return text;
   }

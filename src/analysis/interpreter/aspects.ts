@@ -14,7 +14,7 @@ import {
   type Value,
 } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
-import { composedOf } from './composed-decorators.js';
+import { decoratorValueOf } from './composed-decorators.js';
 import { interceptorContextOf } from './decorator-metadata.js';
 import { interceptorsOf, takesResult } from './interceptors.js';
 import { homeOf, type InterpreterState, type Summary } from './state.js';
@@ -22,10 +22,10 @@ import { summarizeFunction, type Run } from './summaries.js';
 import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
 /** Cache of the wrappers of each method, filled on demand. */
-export type Arounds = Map<string, Around | null>;
+export type WrapperCache = Map<string, Wrappers | null>;
 
 /** The project's decorators and interceptors that wrap a method. */
-interface Around {
+interface Wrappers {
   /** The function that decorators replace the method with; null if they do not. */
   readonly decorated: FunctionValue | null;
   /** Methods that a framework calls in place of the handler, innermost first. */
@@ -35,13 +35,13 @@ interface Around {
 interface Interceptor {
   readonly value: FunctionValue;
   /** The interceptor's first argument: the framework's execution context. */
-  readonly gives: Value;
+  readonly context: Value;
   /** The method of its second argument that calls the handler: `handle`. */
   readonly next: string;
   /** True if it ignores the handler's result. */
-  readonly isUnseen: boolean;
+  readonly ignoresResult: boolean;
   /** The lists that it reads. It may publish what the handler added to them: `events.flush()`. */
-  readonly looksAt: readonly KeptList[];
+  readonly listsRead: readonly KeptList[];
   /** True if it has no relevant effects when those lists are empty. */
   readonly isIdle: boolean;
 }
@@ -53,7 +53,7 @@ interface Method {
 }
 
 /** Returns the summary of a method with its wrappers, or null if it has no wrapper with relevant effects. */
-export function runAround(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
+export function runWrapped(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
   if (
     !state.isJavaScript ||
     fact.decorators.every(isScopeDecorator) ||
@@ -65,7 +65,7 @@ export function runAround(state: InterpreterState, run: Run, fact: FunctionFact)
   let around = state.arounds.get(key);
   if (around === undefined) {
     state.arounds.set(key, null); // recursive calls run unwrapped
-    state.arounds.set(key, (around = findAround(state, { value: run.value, fact })));
+    state.arounds.set(key, (around = findWrappers(state, { value: run.value, fact })));
   }
   if (around === null) return null;
   const { decorated, interceptors } = around;
@@ -80,22 +80,22 @@ function runIntercepted(
   state: InterpreterState,
   run: Run,
   fact: FunctionFact,
-  { decorated, interceptors }: Around,
+  { decorated, interceptors }: Wrappers,
 ): Summary {
-  const given = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
+  const handlerArgs = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
   // Nests the calls from the handler outwards. `isBare` keeps a method from being wrapped again; `preset` binds its arguments.
-  let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: given };
-  let args: readonly Value[] = given;
-  const noted = listsFilledBy(
+  let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: handlerArgs };
+  let args: readonly Value[] = handlerArgs;
+  const filledLists = listsFilledBy(
     state,
-    { ...run, value: { ...value, preset: [] }, args: given, isEntry: false },
+    { ...run, value: { ...value, preset: [] }, args: handlerArgs, isEntry: false },
     interceptors,
   );
-  for (const { value: interceptor, gives, next, isUnseen, looksAt, isIdle } of interceptors) {
-    const tellsNoted = looksAt.some((list) => noted.has(list));
-    if (isIdle && !tellsNoted) continue;
+  for (const { value: interceptor, context, next, ignoresResult, listsRead, isIdle } of interceptors) {
+    const readsFilled = listsRead.some((list) => filledLists.has(list));
+    if (isIdle && !readsFilled) continue;
     // Items that other handlers added do not count for this one.
-    args = [gives, nextOf({ ...value, isUnseen: !tellsNoted && (isUnseen || looksAt.some(isFilled)) }, next)];
+    args = [context, nextOf({ ...value, isUnseen: !readsFilled && (ignoresResult || listsRead.some(isFilled)) }, next)];
     value = { ...interceptor, isBare: true, preset: args };
   }
   return summarizeFunction(state, { ...run, value: { ...value, preset: [] }, args, isEntry: false });
@@ -107,12 +107,12 @@ function listsFilledBy(
   handler: Run,
   interceptors: readonly Interceptor[],
 ): ReadonlySet<KeptList> {
-  const lists = new Set(interceptors.flatMap(({ looksAt }) => looksAt));
+  const lists = new Set(interceptors.flatMap(({ listsRead }) => listsRead));
   if (lists.size === 0) return lists;
   const puts = apart(state.lists, () => summarizeFunction(state, handler).lists?.puts ?? []);
-  const noted = new Set(puts.flatMap(({ list, values }) => (values.length > 0 && lists.has(list) ? [list] : [])));
-  for (const list of noted) ownList(state.lists, list);
-  return noted;
+  const filled = new Set(puts.flatMap(({ list, values }) => (values.length > 0 && lists.has(list) ? [list] : [])));
+  for (const list of filled) ownList(state.lists, list);
+  return filled;
 }
 
 /** Builds an interceptor's `next` argument: `{ handle: value }`. */
@@ -121,14 +121,14 @@ function nextOf(value: Value, method: string): Value {
 }
 
 /** Returns the decorators and interceptors of a method that may have relevant effects, or null if there are none. */
-function findAround(state: InterpreterState, method: Method): Around | null {
+function findWrappers(state: InterpreterState, method: Method): Wrappers | null {
   const { value, fact } = method;
   const bare: FunctionValue = { ...value, isBare: true };
   let current = bare;
   for (const decorator of fact.decorators.toReversed()) {
     const applied = ownDecorator(state, value.file, decorator);
     if (applied === null || !wrapperHasEffects(state, method, applied)) continue;
-    current = decorated(state, method, applied, current) ?? current;
+    current = applyDecorator(state, method, applied, current) ?? current;
   }
   const interceptors = interceptorsOf(state, value.file, fact).flatMap(
     ({ value: interceptor, matcher }): Interceptor[] => {
@@ -141,10 +141,10 @@ function findAround(state: InterpreterState, method: Method): Around | null {
       const empty = runEmpty(gives);
       const one: Interceptor = {
         value: interceptor,
-        gives,
+        context: gives,
         next: matcher.next,
-        isUnseen: !takesResult(state, interceptor, matcher.next),
-        looksAt: [...(empty.lists?.reads.keys() ?? [])],
+        ignoresResult: !takesResult(state, interceptor, matcher.next),
+        listsRead: [...(empty.lists?.reads.keys() ?? [])],
         isIdle: !hasRelevantEffects(empty.nodes),
       };
       return isEmptySummary(empty) ? [] : [one];
@@ -157,12 +157,12 @@ function findAround(state: InterpreterState, method: Method): Around | null {
 
 /** Returns the project function that implements a decorator, or null. */
 function ownDecorator(state: InterpreterState, file: string, decorator: DecoratorFact): FunctionValue | null {
-  return alternatives(composedOf(state, file, decorator)).find((value) => value.kind === 'function') ?? null;
+  return alternatives(decoratorValueOf(state, file, decorator)).find((value) => value.kind === 'function') ?? null;
 }
 
 /** True if a decorator's wrapper writes, publishes or opens a transaction. Most only log, validate or measure. */
 function wrapperHasEffects(state: InterpreterState, method: Method, applied: FunctionValue): boolean {
-  const wrapped = decorated(state, method, applied, OF_THE_LANGUAGE);
+  const wrapped = applyDecorator(state, method, applied, OF_THE_LANGUAGE);
   if (wrapped === null) return false;
   const { nodes } = summarizeFunction(state, {
     value: wrapped,
@@ -183,23 +183,23 @@ function hasRelevantEffects(nodes: readonly Node[]): boolean {
 }
 
 /** Applies a decorator to `current`. Returns the replacement method, from the decorator's result or from `descriptor.value`; null if none. */
-function decorated(
+function applyDecorator(
   state: InterpreterState,
   { value, fact }: Method,
   decorator: FunctionValue,
   current: Value,
 ): FunctionValue | null {
-  const own = state.program.functionFact(decorator.file, decorator.id);
-  const home = homeOf(state, decorator.file, own);
-  const isStandard = own.parameters.length === 2 && own.parameters.every(({ rest }) => !rest); // legacy TypeScript decorators take three
+  const decoratorFact = state.program.functionFact(decorator.file, decorator.id);
+  const home = homeOf(state, decorator.file, decoratorFact);
+  const isStandard = decoratorFact.parameters.length === 2 && decoratorFact.parameters.every(({ rest }) => !rest); // legacy TypeScript decorators take three
   const id = `around:${functionKey(decorator.file, decorator.id)}:${functionKey(value.file, value.id)}(${valueKey(value.self)})${current.kind}`;
   const descriptor: Value = { kind: 'object', fields: new Map([['value', current]]), id };
   const args = isStandard
     ? [current, UNKNOWN]
     : [value.self, { kind: 'string', value: fact.name ?? '' } as const, descriptor];
-  const { value: given } = summarizeFunction(state, { value: decorator, args, home });
+  const { value: returned } = summarizeFunction(state, { value: decorator, args, home });
   const results = [
-    ...alternatives(given).map((each) => (each.kind === 'object' ? (each.fields.get('value') ?? UNKNOWN) : each)),
+    ...alternatives(returned).map((each) => (each.kind === 'object' ? (each.fields.get('value') ?? UNKNOWN) : each)),
     ...(isStandard ? [] : [descriptor.fields.get('value') ?? UNKNOWN]),
   ];
   const found = results.flatMap(alternatives).find((each) => each.kind === 'function' && each !== current);

@@ -15,12 +15,12 @@ import type { KeyCopy } from './copied-by-key.js';
 import { evaluate } from './evaluate.js';
 import { ANYTHING, noteExtension } from './extensions.js';
 import { modulesByName } from './folders.js';
-import { hang } from './function-properties.js';
+import { setFunctionProperty } from './function-properties.js';
 import { globalKey, globalName } from './globals.js';
 import { findHandleProperty, setHandleProperty } from './handle-properties.js';
 import { memberValue } from './members.js';
 import { markMethodWrapper, overwrite } from './method-wrappers.js';
-import { noteMethod } from './model-methods.js';
+import { noteMethodAssignment } from './model-methods.js';
 import { assignHandles } from './own-handles.js';
 import { itemAt } from './parameters.js';
 import { bound } from './prototypes.js';
@@ -33,11 +33,11 @@ import { asObject } from './whole-modules.js';
 export function assign(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
   const work = (): Value => evaluate(state, frame, e.value);
   // An object in a field or module variable is shared by all entries, so it is evaluated `apart` from this one: `this.hub ??= new Hub()`.
-  const given = mayAllocate(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
+  const evaluated = mayAllocate(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
   const value = plain(
-    e.target.kind === 'index' && given.kind === 'unknown'
-      ? (modulesByName(state, frame.file, e.value) ?? given)
-      : given,
+    e.target.kind === 'index' && evaluated.kind === 'unknown'
+      ? (modulesByName(state, frame.file, e.value) ?? evaluated)
+      : evaluated,
   );
   return assignTo(state, frame, e, value);
 }
@@ -116,7 +116,7 @@ function assignTo(
     const { name } = e.target;
     const global = globalName(e.target);
     if (global !== null) noteAssigned(state, globalKey(global), value);
-    else if (noteMethod(state, e.target, value, (part) => evaluate(state, frame, part))) return value;
+    else if (noteMethodAssignment(state, e.target, value, (part) => evaluate(state, frame, part))) return value;
     const object = evaluate(state, frame, e.target.object);
     if (alternatives(object).filter((each) => runSetter(state, frame, each, { name, value, at: e })).length > 0)
       return value;
@@ -143,7 +143,7 @@ function assignTo(
     for (const each of alternatives(object)) {
       if (each.kind === 'object') setField(each, name, value);
       else if (each.kind === 'namespace') noteAssigned(state, exportKey(each.file, name), value);
-      else if (each.kind === 'function') hang(each, name, value);
+      else if (each.kind === 'function') setFunctionProperty(each, name, value);
       else if (each.kind === 'external') state.model.assignment(state, frame, { object: each, name, value, at: e });
     }
     if (object.kind === 'external')
@@ -238,13 +238,13 @@ function resetsListeners(before: Value, value: Value): boolean {
 
 /** `models[name] = model`, `channels[index] = channel`: under an unknown key, clients, classes, instances and modules are tracked; data is not. */
 function assignIndex(state: InterpreterState, object: Value, index: Value, value: Value): void {
-  const isThing = alternatives(value).every(
+  const isTracked = alternatives(value).every(
     ({ kind }) => kind === 'external' || kind === 'class' || kind === 'instance' || kind === 'namespace',
   );
-  if (object.kind === 'array' && isThing) putInto(state.lists, object, [value]);
+  if (object.kind === 'array' && isTracked) putInto(state.lists, object, [value]);
   if (object.kind !== 'object') return;
   if (index.kind === 'string') object.fields.set(index.value, overwrite(object.fields.get(index.value), value));
-  else if (isThing) object.fields.set(ANY_FIELD, union(object.fields.get(ANY_FIELD) ?? UNKNOWN, value));
+  else if (isTracked) object.fields.set(ANY_FIELD, union(object.fields.get(ANY_FIELD) ?? UNKNOWN, value));
 }
 
 /** True for `text += more` and `text = text + more`, where the new value contains the old. */
@@ -253,12 +253,12 @@ function isAppended(name: string, value: Expression): boolean {
   return first?.kind === 'name' && first.name === name;
 }
 
-/** Assigns to a variable. A local keeps its old value as an alternative, unless `isWhole`: the new value contains it, as after `sql += …`. */
-function assignName(state: InterpreterState, frame: Frame, name: string, value: Value, isWhole: boolean): void {
+/** Assigns to a variable. A local keeps its old value as an alternative, unless `replaces`: the new value contains it, as after `sql += …`. */
+function assignName(state: InterpreterState, frame: Frame, name: string, value: Value, replaces: boolean): void {
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const known = scope.names.get(name);
     if (known === undefined) continue;
-    scope.names.set(name, known.kind === 'undefined' || isWhole ? value : either(known, value));
+    scope.names.set(name, known.kind === 'undefined' || replaces ? value : either(known, value));
     return;
   }
   noteAssigned(state, `${frame.file}#${name}`, value);
@@ -267,13 +267,13 @@ function assignName(state: InterpreterState, frame: Frame, name: string, value: 
 /** Merges a value into those known for a module variable or field. `key?` marks an earlier unknown value, so later ones are not constant. */
 function noteAssigned(state: InterpreterState, key: string, value: Value): void {
   const known = state.assigned.get(key);
-  const isTelling =
+  const isInformative =
     value.kind === 'unknown' ? value.foreign !== undefined || known !== undefined : value.kind !== 'undefined';
-  const unclear = `${key}?`;
-  if (isTelling)
+  const unknownKey = `${key}?`;
+  if (isInformative)
     state.assigned.set(
       key,
-      known !== undefined ? either(known, value) : state.assigned.has(unclear) ? varying(value) : value,
+      known !== undefined ? either(known, value) : state.assigned.has(unknownKey) ? varying(value) : value,
     );
-  else if (value.kind === 'unknown') state.assigned.set(unclear, value);
+  else if (value.kind === 'unknown') state.assigned.set(unknownKey, value);
 }

@@ -22,19 +22,19 @@ export interface AsyncContextState {
   /** Every transaction handle stored so far, by slot. */
   readonly known: Map<string, Value>;
   /** Values that middleware stores for request handlers. */
-  readonly around: Map<string, Value>;
+  readonly middlewareValues: Map<string, Value>;
   /** The slots whose setter functions have already been run. */
   readonly sought: Set<string>;
 }
 
-const NOTHING: AsyncContextState['values'] = new Map();
+const NO_SLOTS: AsyncContextState['values'] = new Map();
 
 export function emptyAsyncContext(): AsyncContextState {
-  return { values: NOTHING, changes: 0, known: new Map(), around: new Map(), sought: new Set() };
+  return { values: NO_SLOTS, changes: 0, known: new Map(), middlewareValues: new Map(), sought: new Set() };
 }
 
 /** Returns the async context's part of a memoization key; empty if nothing is stored. */
-export function keptKey({ kept: { values } }: InterpreterState): string {
+export function asyncContextKey({ asyncContext: { values } }: InterpreterState): string {
   return values.size === 0 ? '' : [...values].map(([name, value]) => `${name}=${valueKey(value)}`).join();
 }
 
@@ -50,28 +50,29 @@ export function callAsyncStorage(
   const keeps = state.catalog.type(type)?.keeps;
   if (keeps === undefined) return null;
   const method = call.method as string;
-  const place = `${type}/${receiver.target ?? ''}`;
+  const storageKey = `${type}/${receiver.target ?? ''}`;
   if (keeps.run?.includes(method) === true) {
     const [value = UNKNOWN] = call.args;
-    if (isMiddleware(state, frame) && mayHoldHandle(state.catalog, value)) state.kept.around.set(place, value);
-    return within(
+    if (isMiddleware(state, frame) && mayHoldHandle(state.catalog, value))
+      state.asyncContext.middlewareValues.set(storageKey, value);
+    return inNestedContext(
       state,
-      () => keep(state, place, value),
+      () => writeSlot(state, storageKey, value),
       () => runCallbacks(state, frame, { ...call, args: call.args.slice(1, 2) }, call.args.slice(2)),
     );
   }
   if (keeps.begin?.includes(method) === true)
-    return within(
+    return inNestedContext(
       state,
       () => undefined,
       () => runCallbacks(state, frame, call, [receiver]),
     );
-  if (keeps.get?.includes(method) === true) return readSlot(state, receiver, nameOf(place, call.args[0]));
+  if (keeps.get?.includes(method) === true) return readSlot(state, receiver, slotName(storageKey, call.args[0]));
   if (keeps.set?.includes(method) !== true) return null;
   const [first = UNKNOWN, second] = call.args;
-  if (second === undefined) keep(state, place, first);
-  else keep(state, nameOf(place, first), second);
-  state.kept.changes += 1;
+  if (second === undefined) writeSlot(state, storageKey, first);
+  else writeSlot(state, slotName(storageKey, first), second);
+  state.asyncContext.changes += 1;
   return UNKNOWN;
 }
 
@@ -82,47 +83,47 @@ function isMiddleware(state: InterpreterState, { home }: Frame): boolean {
 }
 
 /** Runs `before` and `work`, then restores the async context. */
-function within<T>({ kept }: InterpreterState, before: () => void, work: () => T): T {
-  const { values, changes } = kept;
+function inNestedContext<T>({ asyncContext }: InterpreterState, before: () => void, work: () => T): T {
+  const { values, changes } = asyncContext;
   before();
   const result = work();
-  kept.values = values;
-  kept.changes = changes;
+  asyncContext.values = values;
+  asyncContext.changes = changes;
   return result;
 }
 
-function nameOf(place: string, name: Value | undefined): string {
+function slotName(place: string, name: Value | undefined): string {
   return name === undefined ? place : `${place}.${name.kind === 'string' ? name.value : ''}`;
 }
 
 /** Sets a slot if the value may hold a transaction handle, and otherwise clears it. */
-function keep({ kept, catalog }: InterpreterState, name: string, value: Value): void {
-  const values = new Map(kept.values);
+function writeSlot({ asyncContext, catalog }: InterpreterState, name: string, value: Value): void {
+  const values = new Map(asyncContext.values);
   if (mayHoldHandle(catalog, value)) {
     values.set(name, value);
-    kept.known.set(name, union(kept.known.get(name) ?? UNKNOWN, value));
+    asyncContext.known.set(name, union(asyncContext.known.get(name) ?? UNKNOWN, value));
   } else values.delete(name);
-  kept.values = values;
+  asyncContext.values = values;
 }
 
 /** Returns the value in a slot. A slot that holds a handle only in other contexts is `undefined` here, with that handle as `otherwise`. */
 function readSlot(state: InterpreterState, receiver: ExternalValue, name: string): Value {
-  const { kept } = state;
-  const held = kept.values.get(name);
+  const { asyncContext } = state;
+  const held = asyncContext.values.get(name);
   if (held !== undefined) return held;
-  if (!kept.known.has(name) && !kept.sought.has(name)) {
-    kept.sought.add(name);
-    within(
+  if (!asyncContext.known.has(name) && !asyncContext.sought.has(name)) {
+    asyncContext.sought.add(name);
+    inNestedContext(
       state,
       () => {
-        kept.values = NOTHING;
+        asyncContext.values = NO_SLOTS;
       },
       () => runStorageSetters(state, receiver),
     );
   }
-  const around = kept.around.get(name);
-  if (around !== undefined) return around;
-  const otherwise = kept.known.get(name);
+  const fromMiddleware = asyncContext.middlewareValues.get(name);
+  if (fromMiddleware !== undefined) return fromMiddleware;
+  const otherwise = asyncContext.known.get(name);
   return otherwise === undefined ? UNKNOWN : { kind: 'undefined', otherwise };
 }
 
@@ -147,22 +148,25 @@ function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
 function runStorageSetters(state: InterpreterState, { module, type, target }: ExternalValue): void {
   const keeps = state.catalog.type(`${module}:${type}`)?.keeps;
   const names = new Set([...(keeps?.run ?? []), ...(keeps?.set ?? [])]);
-  const maker = target?.slice(0, target.lastIndexOf(':')) ?? ''; // `target` starts with the creating file
+  const creatingFile = target?.slice(0, target.lastIndexOf(':')) ?? ''; // `target` starts with the creating file
   for (const facts of state.program.files.values()) {
-    if (facts.file === maker || facts.imports.some(({ local }) => isFrom(state, facts, local, module, maker)))
+    if (
+      facts.file === creatingFile ||
+      facts.imports.some(({ local }) => isImportedFrom(state, facts, local, module, creatingFile))
+    )
       runCallers(state, facts, names);
   }
 }
 
-function isFrom(
+function isImportedFrom(
   { program }: InterpreterState,
   { file }: FileFacts,
   local: string,
   module: string,
-  maker: string,
+  creatingFile: string,
 ): boolean {
   const symbol = program.lookup(file, local);
-  return symbol?.kind === 'external' ? symbol.module === module : symbol !== null && symbol.file === maker;
+  return symbol?.kind === 'external' ? symbol.module === module : symbol !== null && symbol.file === creatingFile;
 }
 
 /** Runs, as entries, the top-level functions and methods of a file that call a method with one of these names. */

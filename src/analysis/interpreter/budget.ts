@@ -13,32 +13,32 @@ const LEAST_BUDGET = 250;
 /** The size of a service alone never takes the budget below this. */
 const FAIR_BUDGET = 2_000;
 /** The budget halves each time this many entries of a service exhaust it without reaching a publish. */
-const PATIENCE = 2;
+const FAILURES_PER_HALVING = 2;
 /** The budget also halves each time a service has spent this many steps, so that the largest services take minutes, not hours. */
-const SHARE = 200_000;
+const STEPS_PER_HALVING = 200_000;
 
-const NOTHING_KEPT: AsyncContextState['values'] = new Map();
+const EMPTY_ASYNC_CONTEXT: AsyncContextState['values'] = new Map();
 
 /** The steps that the entries of one service have used. An account limits only later entries of the same service. */
 export interface Account {
   spent: number;
   /** Entries that exhausted their budget without reaching a publish. */
-  inVain: number;
+  exhausted: number;
   /** How often each calling context was cut short. */
-  readonly lost: Map<string, number>;
+  readonly cutCounts: Map<string, number>;
   /** Incomplete summaries of the contexts that are not tried again. */
   readonly givenUp: Map<string, Summary>;
 }
 
 export function emptyAccount(): Account {
-  return { spent: 0, inVain: 0, lost: new Map(), givenUp: new Map() };
+  return { spent: 0, exhausted: 0, cutCounts: new Map(), givenUp: new Map() };
 }
 
-function budgetOf({ inVain, spent }: Account): number {
+function budgetOf({ exhausted, spent }: Account): number {
   return Math.max(
     LEAST_BUDGET,
-    FAIR_BUDGET / 2 ** Math.floor(inVain / PATIENCE),
-    BUDGET / 2 ** Math.floor(inVain / PATIENCE + spent / SHARE),
+    FAIR_BUDGET / 2 ** Math.floor(exhausted / FAILURES_PER_HALVING),
+    BUDGET / 2 ** Math.floor(exhausted / FAILURES_PER_HALVING + spent / STEPS_PER_HALVING),
   );
 }
 
@@ -56,11 +56,11 @@ export function withOwnBudget<T>(state: InterpreterState, steps: number, work: (
 /** Runs `work` as a new entry with a fresh budget. On a stack overflow or internal error, records it and returns `fallback`. */
 export function guarded<T>(state: InterpreterState, subject: string | FunctionRef, work: () => T, fallback: T): T {
   const file = typeof subject === 'string' ? subject : subject.file;
-  state.account.spent += state.given - state.budget; // the previous entry's initial budget, less its remainder
+  state.account.spent += state.initialBudget - state.budget; // the previous entry's initial budget, less its remainder
   state.account = getOrMake(state.accounts, state.serviceOf(file), emptyAccount);
-  state.budget = state.given = budgetOf(state.account);
-  state.ofClosures.clear();
-  state.kept.values = NOTHING_KEPT;
+  state.budget = state.initialBudget = budgetOf(state.account);
+  state.closureSummaries.clear();
+  state.asyncContext.values = EMPTY_ASYNC_CONTEXT;
   nextEntry(state.lists);
   try {
     return work();

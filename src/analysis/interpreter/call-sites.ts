@@ -6,33 +6,33 @@ import { symbolKey } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
 /** Returns the `isCalledAnywhere` key for `this.name(…)` in a file. */
-export function ownCall(file: string, name: string): string {
+export function thisCallKey(file: string, name: string): string {
   return `${file}#this.${name}`;
 }
 
 /** Returns the `isCalledAnywhere` key for a call such as `other.name(new Event())` in a file. */
-export function callWithOne(file: string, name: string): string {
+export function instanceArgumentKey(file: string, name: string): string {
   return `${file}#.${name}(one)`;
 }
 
-const staticCalls = new WeakMap<InterpreterState['program'], ReadonlySet<string>>();
+const callIndexes = new WeakMap<InterpreterState['program'], ReadonlySet<string>>();
 
 /**
  * True if some file has this call. `name` is a package's static method, optionally with its first argument (`sequelize:Sequelize.useCLS`,
- * `mongoose:default.set('debug')`), a method on any receiver (`.mergeObjectContext`), or a key from `ownCall` or `callWithOne`.
+ * `mongoose:default.set('debug')`), a method on any receiver (`.mergeObjectContext`), or a key from `thisCallKey` or `instanceArgumentKey`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
-  return getOrMake(staticCalls, state.program, () => staticCallsOf(state)).has(name);
+  return getOrMake(callIndexes, state.program, () => indexCalls(state)).has(name);
 }
 
-function staticCallsOf({ program, catalog }: InterpreterState): Set<string> {
+function indexCalls({ program, catalog }: InterpreterState): Set<string> {
   const names = new Set<string>();
   for (const facts of program.files.values()) {
     visitFile(facts, (expression) => {
       if (expression.kind !== 'call' || expression.callee.kind !== 'member') return;
       names.add(`.${expression.callee.name}`);
-      if (expression.callee.object.kind === 'this') names.add(ownCall(facts.file, expression.callee.name));
-      else if (hasOneInstanceArgument(expression)) names.add(callWithOne(facts.file, expression.callee.name));
+      if (expression.callee.object.kind === 'this') names.add(thisCallKey(facts.file, expression.callee.name));
+      else if (hasOneInstanceArgument(expression)) names.add(instanceArgumentKey(facts.file, expression.callee.name));
       const object = dotted(expression.callee.object);
       const symbol = object === null ? null : program.lookup(facts.file, object);
       if (symbol?.kind !== 'external') return;

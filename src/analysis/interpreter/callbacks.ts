@@ -48,12 +48,12 @@ export function runAtEnd(state: InterpreterState, frame: Frame, call: Call): voi
 }
 
 /** Returns the `try` function of `{ try: () => send(order), catch: toFailure }`, or else the argument itself. */
-function triedIn(given: Value): Value {
-  return (given.kind === 'object' ? given.fields.get('try') : undefined) ?? given;
+function triedIn(arg: Value): Value {
+  return (arg.kind === 'object' ? arg.fields.get('try') : undefined) ?? arg;
 }
 
 /** True for a top-level call that wraps functions: `export const place = middy(async () => …)`. False if awaited, since that runs in place. */
-export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
+export function isTopLevelWrapper(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
   return (
     frame.ref.name === MODULE &&
     !discarded &&
@@ -65,12 +65,12 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
 
 /**
  * Returns the result of an unknown top-level call that wraps functions: `router({ create: procedure.mutation(…), close: … })`.
- * Each function is an entry of its own; no path leads from one to the next. `made` is the fallback result.
+ * Each function is an entry of its own; no path leads from one to the next. `fallback` is the fallback result.
  */
-export function wrapAtTopLevel(state: InterpreterState, call: Call, made: Value): Value {
+export function wrapAtTopLevel(state: InterpreterState, call: Call, fallback: Value): Value {
   handOver(state, call.args);
   const runs = call.fact.discarded ? [] : allAlternatives(call.args).filter((arg) => arg.kind === 'function');
-  const given = union(
+  const returned = union(
     ...runs.map((value) => {
       const fact = state.program.functionFact(value.file, value.id);
       return summarizeFunction(state, {
@@ -80,9 +80,9 @@ export function wrapAtTopLevel(state: InterpreterState, call: Call, made: Value)
       }).value;
     }),
   );
-  if (made.kind !== 'unknown' || runs.length === 0) return orElse(given, made);
+  if (fallback.kind !== 'unknown' || runs.length === 0) return orElse(returned, fallback);
   // Unless the functions return something callable, a call of the result is taken to run them (`runs`).
-  return alternatives(given).some(({ kind }) => HOLDS_CODE.has(kind)) ? given : { ...made, runs };
+  return alternatives(returned).some(({ kind }) => HOLDS_CODE.has(kind)) ? returned : { ...fallback, runs };
 }
 
 /** Kinds of value that may contain something callable. */
@@ -127,17 +127,18 @@ export function runInPlace(
 }
 
 /** Returns a callback passed beyond the declared parameters, which runs after the call: `callbackify(save)(order, (error, saved) => …)`. */
-export function leftOver(
+export function findSurplusCallback(
   { args, fact }: Pick<Call, 'args' | 'fact'>,
   { parameters, body }: FunctionFact,
 ): FunctionValue | null {
-  const [last, written] = [args.at(-1), fact.args.at(-1)];
+  const [last, lastExpression] = [args.at(-1), fact.args.at(-1)];
   const isCallback =
-    written?.kind === 'function' || (written?.kind === 'name' && CALLBACK_PARAMETER.test(written.name));
+    lastExpression?.kind === 'function' ||
+    (lastExpression?.kind === 'name' && CALLBACK_PARAMETER.test(lastExpression.name));
   if (last?.kind !== 'function' || args.length <= parameters.length || parameters.at(-1)?.rest === true || !isCallback)
     return null;
-  const takesMore = expressionsBelow(body).some((e) => e.kind === 'name' && e.name === 'arguments');
-  return takesMore ? null : last;
+  const readsArguments = expressionsBelow(body).some((e) => e.kind === 'name' && e.name === 'arguments');
+  return readsArguments ? null : last;
 }
 
 const LOOPS = new Set([
@@ -163,5 +164,5 @@ export function isLoop(method: string): boolean {
 }
 
 /** Methods that add or remove an event listener, and so do not run it in place: `on`, `once`, `addListener`. */
-export const HANDLERS_FOR_LATER =
+export const ADDS_OR_REMOVES_LISTENER =
   /^(?:on|off|once|many)(?:Any)?$|^(?:add|prepend|prependOnce|remove)(?:Listener|EventListener|Any|Many)$/;

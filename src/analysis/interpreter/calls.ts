@@ -16,11 +16,11 @@ import { classKey, functionKey, MODULE, spanOf } from '../symbols/keys.js';
 import { isLink, isObserver, runChain } from './chains.js';
 import { externalBase, externalSuper } from './class-hierarchy.js';
 import { findExtraExport } from './commonjs.js';
-import { asWritten } from './constants.js';
+import { markConstant } from './constants.js';
 import { pushSuper } from './constructions.js';
-import { promisedResult } from './declared-results.js';
-import { runDescribed } from './described-work.js';
-import { evaluate, reading } from './evaluate.js';
+import { declaredResult } from './declared-results.js';
+import { runLazyArguments } from './described-work.js';
+import { evaluate, withAccessSite } from './evaluate.js';
 import { groupsOf } from './field-based.js';
 import { readFunctionProperty } from './function-properties.js';
 import { globalName } from './globals.js';
@@ -30,7 +30,7 @@ import { spreadOut } from './language-calls.js';
 import { noteListeners } from './listeners.js';
 import { memberValue } from './members.js';
 import { callModel } from './model.js';
-import { byItsName } from './named-calls.js';
+import { expandComputedCall } from './named-calls.js';
 import { noteNext } from './next-handlers.js';
 import { resolve } from './promises.js';
 import { asMethod, bound } from './prototypes.js';
@@ -40,7 +40,7 @@ import { recordCall, type Outcome } from './record-call.js';
 import { registersHandlers } from './registrations.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect, pushChoice } from './steps.js';
-import { withoutStandIns } from './transaction-runners.js';
+import { withoutPassThroughs } from './transaction-runners.js';
 import { noteComputed, noteLeftOut } from './unresolved-calls.js';
 
 /** A call site with its arguments evaluated. */
@@ -60,7 +60,7 @@ export interface Call {
 /** Evaluates a call: the receiver, the arguments, then each possible callee. */
 export function evaluateCall(state: InterpreterState, frame: Frame, written: CallFact): Value {
   // `orders[isNew ? 'add' : 'save'](order)` expands to one call per name.
-  const named = byItsName(state, frame, written);
+  const named = expandComputedCall(state, frame, written);
   if (named.length > 1) return evaluateEither(state, frame, named);
   const fact = named[0] as CallFact;
   const special = state.model.specialForm(state, frame, fact);
@@ -76,7 +76,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const base = receiver?.kind === 'super' && method !== null ? externalSuper(state, frame, method) : null;
   const isSuper = base === null && (receiver?.kind === 'super' || fact.callee.kind === 'super');
   let object: Value = base ?? UNKNOWN;
-  const first =
+  const receiverEffects =
     base !== null || receiver === null || isSuper
       ? []
       : collect(frame, () => {
@@ -92,23 +92,23 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
     !alternatives(object).some(
       (each) => hasMethod(state, frame, each, method as string) || isHook(state, each, method as string),
     );
-  if (!isChain) frame.nodes.push(...first);
+  if (!isChain) frame.nodes.push(...receiverEffects);
   const target = receiver === null || isSuper ? evaluate(state, frame, fact.callee) : UNKNOWN;
-  const registered = frame.registers;
+  const wasRegistering = frame.registers;
   const isRegistration =
     state.isJavaScript && registersHandlers(state, frame.file, fact, receiver === null ? target : object);
   frame.registers ||= isRegistration;
   let args: readonly Value[] = [];
-  const batch = collect(frame, () => {
-    args = fact.args.map((arg) => asWritten(state, frame, arg, evaluate(state, frame, arg)));
+  const argumentEffects = collect(frame, () => {
+    args = fact.args.map((arg) => markConstant(state, frame, arg, evaluate(state, frame, arg)));
   });
   // `prisma.$transaction([create(a), create(b)])`: the model adds the arguments' effects, inside the transaction.
   const isBatch = method !== null && alternatives(object).some((each) => takesBatch(state, each, method));
-  const start = frame.nodes.length;
-  if (!isBatch) frame.nodes.push(...batch);
-  const given = spreadOut(fact, args);
-  const spread = state.model.arguments(state, frame, given) ?? given;
-  const before = frame.nodes.length;
+  const argumentsStart = frame.nodes.length;
+  if (!isBatch) frame.nodes.push(...argumentEffects);
+  const expanded = spreadOut(fact, args);
+  const spread = state.model.arguments(state, frame, expanded) ?? expanded;
+  const callStart = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
   // The possible receivers or callees. An `undefined` receiver stands for its value at other times (`otherwise`).
@@ -123,7 +123,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
     args: spread.args,
     receiver,
     method,
-    batch: isBatch ? batch : undefined,
+    batch: isBatch ? argumentEffects : undefined,
     among: classesAmong(frame, receiver, candidates),
     isTouched: frame.reads,
   };
@@ -138,7 +138,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   if (fact.callee.kind === 'super') pushSuper(state, frame, call);
   if (isChain)
     outcomes.push({
-      value: runChain(state, frame, call, { nodes: first, value: object }),
+      value: runChain(state, frame, call, { nodes: receiverEffects, value: object }),
       callee: { kind: 'unknown', text: method as string },
       receiver: null,
     });
@@ -146,17 +146,17 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   else
     pushDistinct(
       frame,
-      withoutStandIns(
+      withoutPassThroughs(
         frame,
         fact,
         candidates.map((candidate) => collect(frame, () => runOne(candidate))),
       ),
     );
   if (candidates.length > 1 || object.kind === 'instance') noteLeftOut(state, frame, { call, followed: candidates });
-  recordCall(state, frame, fact, { outcomes, kinds: kindsIn(frame.nodes, before) });
-  runDescribed(state, frame, fact, { args: start, call: before });
+  recordCall(state, frame, fact, { outcomes, kinds: kindsIn(frame.nodes, callStart) });
+  runLazyArguments(state, frame, fact, { args: argumentsStart, call: callStart });
   frame.reads = frame.reads || readsBefore;
-  frame.registers = registered;
+  frame.registers = wasRegistering;
   if (isRegistration) noteNext(state, method, args);
   if (state.isJavaScript) noteListeners(state, call, { object: receiver === null ? target : object, outcomes });
   const value = union(...outcomes.map((outcome) => outcome.value));
@@ -237,7 +237,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
     (object.kind === 'function' && readFunctionProperty(state, object, method).kind === 'unknown')
   )
     return callThrough(state, frame, object, call);
-  const member = reading(frame, call.fact, () => memberValue(state, frame, object, method));
+  const member = withAccessSite(frame, call.fact, () => memberValue(state, frame, object, method));
   const functions = alternatives(member)
     .map((value) => (object.kind === 'object' ? asMethod(state, value, object) : value))
     .filter((value): value is FunctionValue => value.kind === 'function');
@@ -271,13 +271,14 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
   }
   const maker = alternatives(member).find((value) => value.kind === 'maker');
   if (maker !== undefined)
-    return { value: callMaker(state, frame, maker, call), callee: { kind: 'unknown', text: method }, receiver: null };
+    return { value: callByType(state, frame, maker, call), callee: { kind: 'unknown', text: method }, receiver: null };
   // `const tools = { send: producer.send.bind(producer) }; tools.send(…);`
-  const taken = object.kind === 'object' ? alternatives(member).find((value) => value.kind === 'method') : undefined;
-  if (taken !== undefined)
+  const detachedMethod =
+    object.kind === 'object' ? alternatives(member).find((value) => value.kind === 'method') : undefined;
+  if (detachedMethod !== undefined)
     return {
-      value: callMethod(state, frame, taken, call),
-      callee: calleeOf(taken.object, taken.name),
+      value: callDetachedMethod(state, frame, detachedMethod, call),
+      callee: calleeOf(detachedMethod.object, detachedMethod.name),
       receiver: null,
     };
   const callable = alternatives(member).find((value): value is ExternalValue => isCallable(state, value));
@@ -325,11 +326,11 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
       receiver: null,
     };
   }
-  const gathered =
+  const plugInResult =
     state.isJavaScript && (object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined))
       ? callInGroup(state, frame, { groups: groupsOf(state), call }) // a function that a plug-in contributes
       : null;
-  const value = gathered ?? callModel(state, frame, { kind: 'unknown', object }, call);
+  const value = plugInResult ?? callModel(state, frame, { kind: 'unknown', object }, call);
   const isOfLanguage =
     object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
   return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
@@ -358,15 +359,15 @@ function ownerOf(
   return isClient ? { owner: spanOf(frame.file, owner) } : {};
 }
 
-/** Returns `given`, or if it is unknown, the return type declared by the receiver's class, bases or interfaces. */
-function orDeclaredResult(state: InterpreterState, object: Value, method: string, given: Value): Value {
-  return given.kind === 'unknown' && object.kind === 'instance'
-    ? orElse(promisedResult(state, object.ref, method), given)
-    : given;
+/** Returns `result`, or if it is unknown, the return type declared by the receiver's class, bases or interfaces. */
+function orDeclaredResult(state: InterpreterState, object: Value, method: string, result: Value): Value {
+  return result.kind === 'unknown' && object.kind === 'instance'
+    ? orElse(declaredResult(state, object.ref, method), result)
+    : result;
 }
 
 /** Calls a function known only by its type, and returns its declared result. */
-function callMaker(
+function callByType(
   state: InterpreterState,
   frame: Frame,
   { of }: Extract<Value, { kind: 'maker' }>,
@@ -388,7 +389,7 @@ function isCallable(state: InterpreterState, value: Value): value is ExternalVal
 }
 
 /** Methods that call a function that a library has wrapped in a transaction (`fn.within`): `insertAll.immediate(rows)`. */
-const WITHIN = new Set(['default', 'deferred', 'immediate', 'exclusive']);
+const TRANSACTION_MODES = new Set(['default', 'deferred', 'immediate', 'exclusive']);
 
 /** Calls a method of a function: `fn.call(this, a)`, `fn.apply(this, [a])`. `fn.bind(this, a)` returns the function with `a` bound. */
 export function callThrough(
@@ -398,7 +399,7 @@ export function callThrough(
   call: Call,
 ): Outcome {
   const callee: Outcome['callee'] = { kind: 'unknown', text: call.method as string };
-  if (fn.kind === 'function' && fn.within !== undefined && WITHIN.has(call.method as string))
+  if (fn.kind === 'function' && fn.within !== undefined && TRANSACTION_MODES.has(call.method as string))
     return { value: invoke(state, frame, fn, call, false).value, callee, receiver: null };
   if (call.method === 'bind') {
     const value = bound(fn, call.args.slice(1));
@@ -409,18 +410,19 @@ export function callThrough(
     return { value: callModel(state, frame, { kind: 'unknown', object: fn }, call), callee, receiver: null };
   const [, list] = call.fact.args;
   const isSpread = call.method === 'apply';
-  const given = call.args[1];
+  const appliedList = call.args[1];
   const args = !isSpread
     ? call.args.slice(1)
-    : given?.kind === 'array' && !isUnknownArray(given)
-      ? given.items
-      : given === undefined || fn.kind !== 'function'
+    : appliedList?.kind === 'array' && !isUnknownArray(appliedList)
+      ? appliedList.items
+      : appliedList === undefined || fn.kind !== 'function'
         ? []
         : state.program.functionFact(fn.file, fn.id).parameters.map(() => UNKNOWN);
   const facts = !isSpread ? call.fact.args.slice(1) : list?.kind === 'array' ? list.items : [];
   const inner: Call = { ...call, args, fact: { ...call.fact, args: facts } };
   return {
-    value: fn.kind === 'method' ? callMethod(state, frame, fn, inner) : invoke(state, frame, fn, inner, false).value,
+    value:
+      fn.kind === 'method' ? callDetachedMethod(state, frame, fn, inner) : invoke(state, frame, fn, inner, false).value,
     callee,
     receiver: null,
   };
@@ -439,16 +441,16 @@ function noteBound({ handlers }: InterpreterState, fn: Value): void {
 }
 
 /** Calls a library method detached from its object. The call site has no receiver expression. */
-function callMethod(
+function callDetachedMethod(
   state: InterpreterState,
   frame: Frame,
   { object, name, preset = [] }: Extract<Value, { kind: 'method' }>,
   call: Call,
 ): Value {
   // Bound arguments have no expressions at this call site.
-  const given =
+  const withBound =
     preset.length === 0 ? call : { ...call, args: [...preset, ...call.args], fact: { ...call.fact, args: [] } };
-  return callModel(state, frame, { kind: 'method', receiver: object }, { ...given, receiver: null, method: name });
+  return callModel(state, frame, { kind: 'method', receiver: object }, { ...withBound, receiver: null, method: name });
 }
 
 /** Returns an instance's library base class, in the instance's transaction; null if it has none. */
@@ -471,7 +473,7 @@ function callValue(state: InterpreterState, frame: Frame, target: Value, call: C
   }
   if (target.kind === 'method')
     return {
-      value: callMethod(state, frame, target, call),
+      value: callDetachedMethod(state, frame, target, call),
       callee: { kind: 'unknown', text: target.name },
       receiver: null,
     };
@@ -499,7 +501,7 @@ function callValue(state: InterpreterState, frame: Frame, target: Value, call: C
     noteComputed(state, frame, evaluate(state, frame, call.fact.callee.object), call);
   const name = call.fact.callee.kind === 'name' ? call.fact.callee.name : '';
   if (target.kind === 'maker')
-    return { value: callMaker(state, frame, target, call), callee: { kind: 'unknown', text: name }, receiver: null };
+    return { value: callByType(state, frame, target, call), callee: { kind: 'unknown', text: name }, receiver: null };
   if (target.kind === 'resolver') resolve(target, call);
   if (target.kind === 'unknown' && target.runs !== undefined)
     return {

@@ -46,10 +46,10 @@ function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
 }
 
 /** Returns the arguments for a link's success callback, given the resolved value. `asCallback` and `nodeify` pass `(error, value)`. */
-function callbackArguments(method: string | null, done: Value): readonly Value[] {
-  if (method === 'spread') return done.kind === 'array' ? done.items : [];
-  if (method === 'then' || method === 'tap' || method === 'subscribe') return [done];
-  return method === 'catch' || method === 'finally' ? [] : [UNDEFINED, done];
+function callbackArguments(method: string | null, resolved: Value): readonly Value[] {
+  if (method === 'spread') return resolved.kind === 'array' ? resolved.items : [];
+  if (method === 'then' || method === 'tap' || method === 'subscribe') return [resolved];
+  return method === 'catch' || method === 'finally' ? [] : [UNDEFINED, resolved];
 }
 
 /** Adds the effects of `first.then(…)`, `.catch(…)` or `.finally(…)`, and returns the value that the chain resolves to. */
@@ -60,20 +60,20 @@ export function runChain(
   first: { readonly nodes: readonly Node[]; readonly value: Value },
 ): Value {
   const [onDone, onFailed] = callbacksOf(call);
-  const done = awaitedValue(state, first.value);
-  const given = callbackArguments(call.method, done);
-  const [fulfilled, value] = runCallback(state, frame, call, onDone, given);
-  const [rejected, instead] = runCallback(state, frame, call, call.method === 'finally' ? undefined : onFailed, []);
+  const resolved = awaitedValue(state, first.value);
+  const callbackArgs = callbackArguments(call.method, resolved);
+  const [fulfilled, value] = runCallback(state, frame, call, onDone, callbackArgs);
+  const [rejected, recovered] = runCallback(state, frame, call, call.method === 'finally' ? undefined : onFailed, []);
   const waited = [...settledBy(frame, call.receiver), ...first.nodes];
   if (call.method === 'finally') {
     if (waited.length + fulfilled.length > 0)
       pushAwaited(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
-    return done;
+    return resolved;
   }
   const hasHandler = onFailed !== undefined && onFailed.kind !== 'undefined';
   if (waited.length + fulfilled.length + rejected.length > 0)
     pushAwaited(frame, call.fact, { kind: 'chain', first: waited, fulfilled, rejected: hasHandler ? rejected : null });
-  return call.method === 'then' || call.method === 'spread' ? union(value, instead) : done;
+  return call.method === 'then' || call.method === 'spread' ? union(value, recovered) : resolved;
 }
 
 function runCallback(

@@ -13,30 +13,30 @@ import { foreignBase } from './unknown-packages.js';
 /** Returns the class and its bases in the project, nearest first. */
 export function chainOf(state: InterpreterState, ref: ClassRef, depth = 0): readonly ClassRef[] {
   const { chain, made } = heritageOf(state, ref);
-  if (made === null || depth === MOST_MADE) return chain;
+  if (made === null || depth === MOST_COMPUTED_BASES) return chain;
   // A package's mixin may return a project class: `extends mixin(Stored, [dated])`.
-  const above = alternatives(valueOfBase(state, made)).find((value) => value.kind === 'class');
-  return above?.kind === 'class' ? [...chain, ...chainOf(state, above.ref, depth + 1)] : chain;
+  const baseClass = alternatives(valueOfBase(state, made)).find((value) => value.kind === 'class');
+  return baseClass?.kind === 'class' ? [...chain, ...chainOf(state, baseClass.ref, depth + 1)] : chain;
 }
 
 /** The most dynamically created base classes that are followed in one chain. */
-const MOST_MADE = 5;
+const MOST_COMPUTED_BASES = 5;
 
 interface Heritage {
   readonly chain: readonly ClassRef[];
   /** What the last class of the chain extends, if that is no project class: an import or a variable. */
-  readonly above: Symbol | null;
+  readonly topBase: Symbol | null;
   /** The last class's base expression, if it must be evaluated: `extends mongoose.model('Order', schema)`, or `extends Sequelize.Model` on a parameter. */
   readonly made: { readonly heir: ClassRef; readonly base: Expression } | null;
 }
 
-const knownIn = oncePerObject<Program, Map<ClassFact, Heritage>>(() => new Map());
+const heritageCache = oncePerObject<Program, Map<ClassFact, Heritage>>(() => new Map());
 
 /** Returns the class, its project bases (nearest first) and what the last one extends. A mixin's argument counts as the mixin's base. */
 function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
   const fact = program.classFact(ref);
-  let heritage = knownIn(program).get(fact);
-  if (heritage === undefined) knownIn(program).set(fact, (heritage = findHeritage(program, ref)));
+  let heritage = heritageCache(program).get(fact);
+  if (heritage === undefined) heritageCache(program).set(fact, (heritage = findHeritage(program, ref)));
   return heritage;
 }
 
@@ -59,21 +59,21 @@ function findHeritage(program: Program, ref: ClassRef): Heritage {
   let base = program.classFact(ref).base;
   for (let depth = 1; base !== null && depth < LONGEST_CHAIN; depth += 1) {
     const symbol = program.classBehind(heir.file, base);
-    if (symbol?.kind !== 'class') return { chain, above: symbol, made: symbol === null ? { heir, base } : null };
+    if (symbol?.kind !== 'class') return { chain, topBase: symbol, made: symbol === null ? { heir, base } : null };
     chain.push(...withTraits(program, symbol));
-    const given = program.givenToMixin(heir.file, base);
-    base = given ?? program.classFact(symbol).base;
-    if (given === null) heir = symbol;
+    const mixinArgument = program.givenToMixin(heir.file, base);
+    base = mixinArgument ?? program.classFact(symbol).base;
+    if (mixinArgument === null) heir = symbol;
   }
-  return { chain, above: null, made: null };
+  return { chain, topBase: null, made: null };
 }
 
 /** Returns the library type that a class extends, at any depth: `class Orders extends Repository<Order>`. Null if there is none. */
 export function externalBase(state: InterpreterState, ref: ClassRef): ExternalValue | null {
-  const { chain, above: base, made } = heritageOf(state, ref);
-  if (made !== null) return madeBase(state, ref, valueOfBase(state, made));
+  const { chain, topBase: base, made } = heritageOf(state, ref);
+  if (made !== null) return computedBaseType(state, ref, valueOfBase(state, made));
   if (base?.kind === 'variable' || base?.kind === 'interface' || base?.kind === 'alias')
-    return madeBase(state, ref, valueOfSymbol(state, base));
+    return computedBaseType(state, ref, valueOfSymbol(state, base));
   if (base?.kind !== 'external') return null;
   const last = chain.at(-1) as ClassRef;
   const type = withTypeArgs(
@@ -93,15 +93,15 @@ function asEntity(state: InterpreterState, value: ExternalValue, ref: ClassRef):
 }
 
 /** Returns the library type of a computed base: `const Model = mongoose.model('Order', schema); class Order extends Model`. An interface may share its name. */
-function madeBase(state: InterpreterState, ref: ClassRef, value: Value): ExternalValue | null {
-  const made = alternatives(value).find(
+function computedBaseType(state: InterpreterState, ref: ClassRef, value: Value): ExternalValue | null {
+  const candidate = alternatives(value).find(
     (one) => one.kind === 'external' || one.kind === 'symbol' || one.kind === 'class',
   );
-  if (made === undefined) return null;
+  if (candidate === undefined) return null;
   // `compose(withViews, withSearch)(BaseModel)`
-  const inner = made.kind === 'class' && made.ref !== ref ? externalBase(state, made.ref) : null;
-  if (made.kind === 'class') return inner === null ? null : { ...asEntity(state, inner, ref), heir: ref };
-  const base = made.kind === 'symbol' ? externalType(state, made.module, made.name) : made;
+  const inner = candidate.kind === 'class' && candidate.ref !== ref ? externalBase(state, candidate.ref) : null;
+  if (candidate.kind === 'class') return inner === null ? null : { ...asEntity(state, inner, ref), heir: ref };
+  const base = candidate.kind === 'symbol' ? externalType(state, candidate.module, candidate.name) : candidate;
   return { ...asEntity(state, base, ref), heir: ref };
 }
 

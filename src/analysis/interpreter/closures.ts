@@ -14,20 +14,23 @@ export function makeFunction(state: InterpreterState, { file, self, ref, scope }
     self,
     scope: ref.name === MODULE ? (scope.ofLoop ?? null) : scope,
   };
-  if (value.scope !== null) noteMade(state, value);
+  if (value.scope !== null) noteUnrunClosure(state, value);
   return value;
 }
 
 /** Records a closure that has not run yet, since it may be called later. Per function, keeps the one with the most known variables. */
-export function noteMade({ program, notRun }: InterpreterState, value: FunctionValue): void {
+export function noteUnrunClosure({ program, notRun }: InterpreterState, value: FunctionValue): void {
   const fact = program.functionFact(value.file, value.id);
   const known = notRun.get(fact); // null: it has already run
-  if (known === undefined || (known !== null && (known.scope === value.scope || knownNames(known) < knownNames(value))))
+  if (
+    known === undefined ||
+    (known !== null && (known.scope === value.scope || countKnownVariables(known) < countKnownVariables(value)))
+  )
     notRun.set(fact, value);
 }
 
 /** Marks the closures among these values as escaped: their recipient may call them at any time. */
-export function handOver({ handedOver }: InterpreterState, given: Iterable<Value>): void {
+export function handOver({ handedOver }: InterpreterState, escaping: Iterable<Value>): void {
   let scopeKeys: ScopeKeys | undefined;
   const visit = (values: Iterable<Value>, depth: number): void => {
     for (const value of values) {
@@ -36,15 +39,18 @@ export function handOver({ handedOver }: InterpreterState, given: Iterable<Value
       if (value.kind !== 'function' || value.scope === null) continue;
       const key = closureKey(value, (scopeKeys ??= noScopeKeys()));
       const known = handedOver.get(key);
-      if (known === undefined || (known.scope !== value.scope && knownNames(known) < knownNames(value)))
+      if (
+        known === undefined ||
+        (known.scope !== value.scope && countKnownVariables(known) < countKnownVariables(value))
+      )
         handedOver.set(key, value);
     }
   };
-  visit(given, 0);
+  visit(escaping, 0);
 }
 
 /** Counts the variables in a closure's scopes whose values are known. */
-export function knownNames({ scope }: FunctionValue): number {
+export function countKnownVariables({ scope }: FunctionValue): number {
   let count = 0;
   for (let at = scope; at !== null; at = at.parent)
     for (const { kind } of at.names.values()) if (kind !== 'unknown' && kind !== 'undefined') count += 1;

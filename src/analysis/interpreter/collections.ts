@@ -12,8 +12,8 @@ import {
   type Value,
 } from '../domain/values.js';
 import type { Call } from './calls.js';
-import { hang } from './function-properties.js';
-import { callMap, held } from './maps.js';
+import { setFunctionProperty } from './function-properties.js';
+import { callMap, anyValueIn } from './maps.js';
 import { overwrite } from './method-wrappers.js';
 import type { InterpreterState } from './state.js';
 import { asObject } from './whole-modules.js';
@@ -25,12 +25,12 @@ export function isEmptyList(value: Value): boolean {
 
 /** Returns what `for…of` iterates over: a map's entries, or else the value itself. */
 export function itemsOf(value: Value): Value {
-  return value.kind === 'map' ? { kind: 'array', items: [pairOf(UNKNOWN, held(value))] } : value;
+  return value.kind === 'map' ? { kind: 'array', items: [pairOf(UNKNOWN, anyValueIn(value))] } : value;
 }
 
 /** Returns what `forEach` iterates over: a map's values, or else the value itself. */
 export function valuesOf(value: Value): Value {
-  return value.kind === 'map' ? { kind: 'array', items: [held(value)] } : value;
+  return value.kind === 'map' ? { kind: 'array', items: [anyValueIn(value)] } : value;
 }
 
 /** Models methods of maps and arrays, `Array.from` and `Object.*`. Returns null for any other call. */
@@ -54,38 +54,43 @@ export function callCollection(state: InterpreterState, object: Value, call: Cal
   if (object.kind === 'array' && call.method === 'entries')
     return { kind: 'array', items: [pairOf(UNKNOWN, anyOf(object))] };
   if (call.receiver?.kind !== 'name') return null;
-  const maker = `${call.receiver.name}.${call.method ?? ''}`;
-  const given = maker.startsWith('Object.') ? asObject(state, call.args[0] ?? UNKNOWN) : (call.args[0] ?? UNKNOWN);
-  if (maker === 'Array.from' && call.args.length === 1 && (given.kind === 'array' || given.kind === 'map'))
-    return itemsOf(given);
-  if (maker === 'Object.fromEntries') return objectOf(given);
-  if (SAME.has(maker) && (given.kind === 'object' || given.kind === 'function')) return given;
+  const builtIn = `${call.receiver.name}.${call.method ?? ''}`;
+  const argument = builtIn.startsWith('Object.') ? asObject(state, call.args[0] ?? UNKNOWN) : (call.args[0] ?? UNKNOWN);
+  if (builtIn === 'Array.from' && call.args.length === 1 && (argument.kind === 'array' || argument.kind === 'map'))
+    return itemsOf(argument);
+  if (builtIn === 'Object.fromEntries') return objectOf(argument);
+  if (RETURNS_ARGUMENT.has(builtIn) && (argument.kind === 'object' || argument.kind === 'function')) return argument;
   // A copy has the methods of the original: `Object.create(Object.getPrototypeOf(this))`.
-  if ((SAME.has(maker) || maker === 'Object.getPrototypeOf') && given.kind === 'instance') return given;
-  if (maker === 'Object.values' && given.kind === 'enum')
-    return namesAmongOthers(
+  if ((RETURNS_ARGUMENT.has(builtIn) || builtIn === 'Object.getPrototypeOf') && argument.kind === 'instance')
+    return argument;
+  if (builtIn === 'Object.values' && argument.kind === 'enum')
+    return toPartialNameList(
       state.program
-        .facts(given.file)
-        .enums.find(({ name }) => name === given.name)
+        .facts(argument.file)
+        .enums.find(({ name }) => name === argument.name)
         ?.members.flatMap(({ value }) => value ?? []) ?? [],
     );
-  if (given.kind !== 'object') return null;
-  const isTable = (): boolean => [...given.fields.values()].every(({ kind }) => kind === 'function');
-  if (maker === 'Object.getOwnPropertyNames' || (maker === 'Object.keys' && isTable())) return methodNames(given);
-  if (maker === 'Object.values') return { kind: 'array', items: [...given.fields.values()] };
-  return maker === 'Object.entries'
-    ? { kind: 'array', items: [...given.fields].map(([name, value]) => pairOf({ kind: 'string', value: name }, value)) }
+  if (argument.kind !== 'object') return null;
+  const hasOnlyFunctions = (): boolean => [...argument.fields.values()].every(({ kind }) => kind === 'function');
+  if (builtIn === 'Object.getOwnPropertyNames' || (builtIn === 'Object.keys' && hasOnlyFunctions()))
+    return methodNames(argument);
+  if (builtIn === 'Object.values') return { kind: 'array', items: [...argument.fields.values()] };
+  return builtIn === 'Object.entries'
+    ? {
+        kind: 'array',
+        items: [...argument.fields].map(([name, value]) => pairOf({ kind: 'string', value: name }, value)),
+      }
     : null;
 }
 
 /** Returns the keys of an object that mostly holds functions. Null for data, which has more fields than are seen. */
 export function methodNames({ fields }: Extract<Value, { kind: 'object' }>): Value | null {
   const functions = [...fields.values()].filter(({ kind }) => kind === 'function');
-  return !fields.has(ANY_FIELD) && 2 * functions.length > fields.size ? namesAmongOthers([...fields.keys()]) : null;
+  return !fields.has(ANY_FIELD) && 2 * functions.length > fields.size ? toPartialNameList([...fields.keys()]) : null;
 }
 
 /** Returns an array of these strings, each marked `varies` since the list may be incomplete. Null if there are none or too many. */
-function namesAmongOthers(names: readonly string[]): Value | null {
+function toPartialNameList(names: readonly string[]): Value | null {
   return names.length === 0 || names.length > MOST_ITEMS
     ? null
     : { kind: 'array', items: names.map((value) => ({ kind: 'string', value, varies: true })) };
@@ -93,11 +98,11 @@ function namesAmongOthers(names: readonly string[]): Value | null {
 
 /** Returns the union of an array's items, or unknown if any is a primitive or unknown. */
 export function anyOf(list: Value): Value {
-  return list.kind === 'array' && list.items.every(isThing) ? union(...list.items) : UNKNOWN;
+  return list.kind === 'array' && list.items.every(isObjectLike) ? union(...list.items) : UNKNOWN;
 }
 
 /** True if every alternative is an object, array or function, and so may have something to call. */
-export function isThing(value: Value): boolean {
+export function isObjectLike(value: Value): boolean {
   return alternatives(value).every(({ kind }) =>
     ['instance', 'external', 'function', 'object', 'array'].includes(kind),
   );
@@ -118,7 +123,7 @@ const PICKS = new Set(['at', 'pop', 'shift']);
 const COPIES = new Set(['slice', 'splice', 'concat', 'reverse', 'toReversed', 'toSorted', 'values']);
 
 /** Functions that return their argument, or an object with the same members. */
-const SAME = new Set([
+const RETURNS_ARGUMENT = new Set([
   'Object.freeze',
   'Object.seal',
   'Object.preventExtensions',
@@ -129,11 +134,12 @@ const SAME = new Set([
 ]);
 
 /** Models `Object.fromEntries` on an array of pairs or a map. */
-function objectOf(given: Value): Value | null {
-  if (given.kind === 'map') return { kind: 'object', fields: new Map([[ANY_FIELD, held(given)]]), id: 'pairs' };
-  if (given.kind !== 'array') return null;
+function objectOf(entries: Value): Value | null {
+  if (entries.kind === 'map')
+    return { kind: 'object', fields: new Map([[ANY_FIELD, anyValueIn(entries)]]), id: 'pairs' };
+  if (entries.kind !== 'array') return null;
   const fields = new Map<string, Value>();
-  for (const pair of given.items) {
+  for (const pair of entries.items) {
     const [key, value = UNKNOWN] = pair.kind === 'array' ? pair.items : [];
     if (key?.kind === 'string') fields.set(key.value, value);
     else fields.set(ANY_FIELD, union(fields.get(ANY_FIELD) ?? UNKNOWN, value));
@@ -146,17 +152,17 @@ function pairOf(key: Value, value: Value): Value {
 }
 
 /** Models `Object.assign`: copies the sources' members into the first argument and returns it. */
-export function merged([given = UNKNOWN, ...sources]: readonly Value[]): Value {
+export function assignMembers([first = UNKNOWN, ...sources]: readonly Value[]): Value {
   const all = sources.flatMap(alternatives);
   // An unknown target still has the members copied into it.
   const target: Value =
-    given.kind === 'unknown' && all.some(({ kind }) => kind === 'object')
+    first.kind === 'unknown' && all.some(({ kind }) => kind === 'object')
       ? { kind: 'object', fields: new Map(), id: `merged:${all.map((source) => valueKey(source)).join()}` }
-      : given;
+      : first;
   for (const each of alternatives(target))
     for (const source of all) {
       if (each.kind === 'function' && source.kind === 'object')
-        source.fields.forEach((value, name) => hang(each, name, value));
+        source.fields.forEach((value, name) => setFunctionProperty(each, name, value));
       if (each.kind === 'object' && source.kind === 'object')
         source.fields.forEach((value, name) => each.fields.set(name, overwrite(each.fields.get(name), value)));
       // An unknown source may overwrite any known member.
@@ -167,15 +173,15 @@ export function merged([given = UNKNOWN, ...sources]: readonly Value[]): Value {
 }
 
 /** Models `pick(options, 'transaction')` and `pick(options, ['transaction', 'user'])`. */
-export function picked([of, ...names]: readonly Value[]): Value {
+export function pickMembers([source, ...names]: readonly Value[]): Value {
   const keys = names
     .flatMap((each) => (each.kind === 'array' ? each.items : [each]))
     .map((each) => (each.kind === 'string' ? each.value : null));
-  if (of?.kind !== 'object' || keys.includes(null)) return UNKNOWN;
+  if (source?.kind !== 'object' || keys.includes(null)) return UNKNOWN;
   return {
     kind: 'object',
-    fields: new Map([...of.fields].filter(([name]) => keys.includes(name))),
-    id: `${of.id}:${keys.join()}`,
+    fields: new Map([...source.fields].filter(([name]) => keys.includes(name))),
+    id: `${source.id}:${keys.join()}`,
   };
 }
 

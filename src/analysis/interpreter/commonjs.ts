@@ -10,13 +10,13 @@ import type { Frame, InterpreterState } from './state.js';
 import { runSteps } from './steps.js';
 
 /** Resolves an export with a computed name: `names.forEach((name) => { exports[name] = require(`./${name}`); })`. */
-export function exportedLater(state: InterpreterState, file: string, name: string): Value {
+export function resolveComputedExport(state: InterpreterState, file: string, name: string): Value {
   // Once per file, run the top-level statements and the functions that assign `exports[…]`. The key of the empty name marks that as done.
-  const looked = exportKey(file, '');
-  if (!state.variables.has(looked)) {
-    state.variables.set(looked, UNKNOWN); // a cycle ends here
+  const visitedKey = exportKey(file, '');
+  if (!state.variables.has(visitedKey)) {
+    state.variables.set(visitedKey, UNKNOWN); // a cycle ends here
     runSteps(state, moduleFrame(state, file), fillersOf(state.program.facts(file), SOME_EXPORT));
-    assignedLater(state, { file, target: SOME_EXPORT, key: looked, self: UNKNOWN });
+    assignedLater(state, { file, target: SOME_EXPORT, key: visitedKey, self: UNKNOWN });
   }
   return (
     state.assigned.get(exportKey(file, name)) ??
@@ -31,8 +31,8 @@ export function exportKey(file: string, name: string): string {
 
 /** Returns the value of `exports` and `module.exports` in a file. */
 export function ownExports(state: InterpreterState, file: string): Value {
-  const whole = state.program.exportOf(file, '*default');
-  return whole === null ? { kind: 'namespace', file } : valueOfSymbol(state, whole);
+  const moduleExports = state.program.exportOf(file, '*default');
+  return moduleExports === null ? { kind: 'namespace', file } : valueOfSymbol(state, moduleExports);
 }
 
 const exported = new WeakMap<FileFacts, ReadonlySet<number>>();
@@ -65,12 +65,13 @@ export function findExtraExport(state: InterpreterState, frame: Frame, e: Expres
   if (e.kind !== 'member' || e.object.kind !== 'name') return null;
   const { program } = state;
   const module = moduleImportsIn(program.facts(frame.file)).get(e.object.name);
-  const whole = module === undefined || isLocal(frame, e.object.name) ? null : program.moduleOf(frame.file, module);
-  if (whole === null || !('file' in whole) || whole.kind === 'namespace') return null;
-  const isBeside = program
-    .facts(whole.file)
+  const moduleExports =
+    module === undefined || isLocal(frame, e.object.name) ? null : program.moduleOf(frame.file, module);
+  if (moduleExports === null || !('file' in moduleExports) || moduleExports.kind === 'namespace') return null;
+  const isExtraExport = program
+    .facts(moduleExports.file)
     .exports.some(({ name, local }) => name === e.name && local === `${EXPORTED}.${name}`);
-  return isBeside ? valueOfSymbol(state, program.exportOf(whole.file, e.name)) : null;
+  return isExtraExport ? valueOfSymbol(state, program.exportOf(moduleExports.file, e.name)) : null;
 }
 
 /** Maps the local names of default and namespace imports to their modules. */

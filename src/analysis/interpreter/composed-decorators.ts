@@ -5,7 +5,7 @@ import { visitSteps } from '../../ir/visit.js';
 import { alternatives, externalOf, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { symbolKey } from '../symbols/program.js';
 import { valueAt } from './allocation-sites.js';
-import { asWritten } from './constants.js';
+import { markConstant } from './constants.js';
 import { evaluate } from './evaluate.js';
 import { memberValue } from './members.js';
 import { moduleFrame, valueOfSymbol } from './modules.js';
@@ -14,24 +14,24 @@ import { summarizeFunction } from './summaries.js';
 import { isScopeDecorator } from '../symbols/scope-decorator.js';
 
 /** A library decorator and its arguments. */
-interface Part {
+interface LibraryDecorator {
   readonly name: string;
   readonly args: readonly Value[];
 }
 
-const knownIn = oncePerObject<InterpreterState, Map<DecoratorFact, Value>>(() => new Map());
+const decoratorValues = oncePerObject<InterpreterState, Map<DecoratorFact, Value>>(() => new Map());
 
 /** Evaluates a project decorator, calling it if it is a factory. Returns the decorator function, or a library's composed decorator. */
-export function composedOf(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
-  let value = knownIn(state).get(decorator);
+export function decoratorValueOf(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
+  let value = decoratorValues(state).get(decorator);
   if (value === undefined) {
-    knownIn(state).set(decorator, UNKNOWN); // a cycle ends here
-    knownIn(state).set(decorator, (value = find(state, file, decorator)));
+    decoratorValues(state).set(decorator, UNKNOWN); // a cycle ends here
+    decoratorValues(state).set(decorator, (value = evaluateDecorator(state, file, decorator)));
   }
   return value;
 }
 
-function find(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
+function evaluateDecorator(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
   if (isScopeDecorator(decorator)) return UNKNOWN;
   const named = namedValue(state, file, decorator.name);
   const fn = alternatives(named).find((each): each is FunctionValue => each.kind === 'function');
@@ -56,38 +56,45 @@ function namedValue(state: InterpreterState, file: string, name: string): Value 
 }
 
 /** Returns the library decorators that a decorator is or is composed of, with their arguments. */
-export function decoratorsIn(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Part[] {
+export function decoratorsIn(
+  state: InterpreterState,
+  file: string,
+  decorator: DecoratorFact,
+): readonly LibraryDecorator[] {
   const symbol = state.program.lookup(file, decorator.name);
-  if (symbol?.kind !== 'external') return parts(state, composedOf(state, file, decorator));
+  if (symbol?.kind !== 'external') return libraryDecoratorsOf(state, decoratorValueOf(state, file, decorator));
   const name = symbolKey(symbol);
   if (!state.catalog.makesDecorator(name)) return [];
   const frame = moduleFrame(state, file);
-  return parts(
+  return libraryDecoratorsOf(
     state,
     externalOf(name, {
       extra: new Map(
-        decorator.args.map((arg, index) => [String(index), asWritten(state, frame, arg, evaluate(state, frame, arg))]),
+        decorator.args.map((arg, index) => [
+          String(index),
+          markConstant(state, frame, arg, evaluate(state, frame, arg)),
+        ]),
       ),
     }),
   );
 }
 
 /** Returns the library decorators in a decorator's value. A library decorator keeps its arguments in `extra`, under `'0'`, `'1'` and so on. */
-function parts(state: InterpreterState, value: Value): readonly Part[] {
+function libraryDecoratorsOf(state: InterpreterState, value: Value): readonly LibraryDecorator[] {
   return alternatives(value).flatMap((each) => {
     if (each.kind === 'function') return appliedBy(state, each);
     if (each.kind !== 'external') return [];
     const name = `${each.module}:${each.type}`;
     const args = [...(each.extra?.values() ?? [])];
-    if (state.catalog.isComposer(name)) return args.flatMap((arg) => parts(state, arg));
+    if (state.catalog.isComposer(name)) return args.flatMap((arg) => libraryDecoratorsOf(state, arg));
     return state.catalog.makesDecorator(name) ? [{ name, args }] : [];
   });
 }
 
-const appliedIn = oncePerObject<InterpreterState, Map<FunctionFact, readonly Part[]>>(() => new Map());
+const appliedIn = oncePerObject<InterpreterState, Map<FunctionFact, readonly LibraryDecorator[]>>(() => new Map());
 
 /** Returns the library decorators that a project decorator applies: `(target, key, descriptor) => UseInterceptors(Audit)(target, key, descriptor)`. */
-function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readonly Part[] {
+function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readonly LibraryDecorator[] {
   const fact = state.program.functionFact(file, id);
   const found = appliedIn(state).get(fact);
   if (found !== undefined) return found;
@@ -98,7 +105,7 @@ function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readon
     visitSteps(fact.body, (e) => {
       if (e.kind === 'call' && e.args[0]?.kind === 'name' && e.args[0].name === target.name) callees.push(e.callee);
     });
-  const result = callees.flatMap((callee) => parts(state, valueAt(state, file, fact, callee)));
+  const result = callees.flatMap((callee) => libraryDecoratorsOf(state, valueAt(state, file, fact, callee)));
   appliedIn(state).set(fact, result);
   return result;
 }

@@ -10,7 +10,7 @@ import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
 
 /** Returns an argument's value, marked as constant (`isLiteral`) if it is a literal or enum member. Only a variable passes the mark on. */
-export function asWritten(state: InterpreterState, frame: Frame, arg: Expression, value: Value): Value {
+export function markConstant(state: InterpreterState, frame: Frame, arg: Expression, value: Value): Value {
   if (arg.kind === 'boolean') return { kind: 'boolean', value: arg.value };
   if (value.kind !== 'string') return value;
   if (arg.kind === 'string' || isEnumMember(state, frame, arg))
@@ -24,7 +24,7 @@ function isEnumMember(state: InterpreterState, { file }: Frame, e: Expression): 
 }
 
 /** Returns the argument bound to a parameter. Null if `e` is not a parameter, or may be reassigned. */
-export function givenAs(state: InterpreterState, frame: Frame, e: Expression): Value | null {
+export function boundArgument(state: InterpreterState, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'name' || !isParameter(frame.scope, e.name)) return null;
   // Only an enclosing function can reassign the parameter.
   const { start } = frame.ref.span;
@@ -36,30 +36,30 @@ export function givenAs(state: InterpreterState, frame: Frame, e: Expression): V
 /** Returns the constant string in a parameter or in its tag field, `event.type`. Null if it may vary. */
 function constantOf(state: InterpreterState, frame: Frame, e: Expression): string | null {
   if (e.kind === 'member' && EVENT_TYPE_FIELD.test(e.name)) {
-    const event = givenAs(state, frame, e.object);
+    const event = boundArgument(state, frame, e.object);
     const tag = event?.kind === 'object' ? event.fields.get(e.name) : undefined;
     if (tag?.kind !== 'string' || tag.varies === true) return null;
     state.choosers.add(frame.ref); // this run skips the function's code for other event types
     return tag.value;
   }
-  const value = givenAs(state, frame, e);
+  const value = boundArgument(state, frame, e);
   return value?.kind === 'string' && value.isLiteral === true ? value.value : null;
 }
 
-/** Evaluates `!`, `&&` and `||` over the operands that `partIs` decides: `notify && !silent`. Null if undecided. */
-function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | null): boolean | null {
+/** Evaluates `!`, `&&` and `||` over the operands that `decide` decides: `notify && !silent`. Null if undecided. */
+function outcomeOf(test: Expression, decide: (part: Expression) => boolean | null): boolean | null {
   if (test.kind === 'other' && test.operator === '!') {
-    const part = outcomeOf(test.parts[0] as Expression, partIs);
+    const part = outcomeOf(test.parts[0] as Expression, decide);
     return part === null ? null : !part;
   }
-  if (test.kind !== 'choice' || test.arms.length !== 1) return partIs(test);
-  const parts = [test.first, ...test.arms].map((part) => outcomeOf(part, partIs));
+  if (test.kind !== 'choice' || test.arms.length !== 1) return decide(test);
+  const parts = [test.first, ...test.arms].map((part) => outcomeOf(part, decide));
   const decisive = test.yieldsFirst; // true for `||`, which one true operand decides; false for `&&`
   return parts.includes(decisive) ? decisive : parts.includes(null) ? null : !decisive;
 }
 
 /** Evaluates a test of flags in this context: `notify`, `notify && !silent`, `options.notify !== false`. Null if undecided. */
-export function flagOf(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+export function decideFlagTest(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => {
     if (
       part.kind === 'other' &&
@@ -70,7 +70,7 @@ export function flagOf(state: InterpreterState, frame: Frame, test: Expression):
       const option = optionAt(frame.scope, part.parts[0] as Expression);
       return option === null ? null : (option === part.parts[1].value) === (part.operator === '===');
     }
-    const value = givenAs(state, frame, part);
+    const value = boundArgument(state, frame, part);
     return value?.kind === 'boolean' ? value.value : (optionAt(frame.scope, part) ?? decidedTest(frame.scope, part));
   });
 }
@@ -82,12 +82,12 @@ export function isParameter(scope: Scope, name: string): boolean {
 }
 
 /** Evaluates a comparison of a parameter with strings: `name === 'orders' || name === 'returns'`. Null if undecided. */
-export function comparedConstant(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
-  return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? compared(state, frame, part));
+export function decideComparison(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+  return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? decideEquality(state, frame, part));
 }
 
 /** Evaluates one `===` or `!==` of a constant parameter with a string. Null if undecided. */
-function compared(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+function decideEquality(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   if (test.kind !== 'other' || test.operator === undefined || !/^[!=]==?$/.test(test.operator)) return null;
   const [left, right] = test.parts as [Expression, Expression];
   if (isTestEnvCheck(left, right) || isTestEnvCheck(right, left)) return test.operator.startsWith('!');
@@ -98,12 +98,12 @@ function compared(state: InterpreterState, frame: Frame, test: Expression): bool
 }
 
 /** True for the operands of `process.env.NODE_ENV === 'test'`. Test-only code is not part of the service. */
-function isTestEnvCheck(asked: Expression, text: Expression): boolean {
+function isTestEnvCheck(variable: Expression, text: Expression): boolean {
   return (
     text.kind === 'string' &&
     text.value === 'test' &&
-    (asked.kind === 'member' || asked.kind === 'name') &&
-    asked.name === 'NODE_ENV'
+    (variable.kind === 'member' || variable.kind === 'name') &&
+    variable.name === 'NODE_ENV'
   );
 }
 

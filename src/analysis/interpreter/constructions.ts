@@ -19,7 +19,7 @@ import { functionRef, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
 /** One constructor call: the class, the new instance and the arguments. */
-interface Made {
+interface Construction {
   readonly ref: ClassRef;
   readonly self: Value;
   readonly args: readonly Value[];
@@ -29,11 +29,11 @@ interface Made {
 export function pushConstruction(
   state: InterpreterState,
   frame: Frame,
-  made: Made,
+  construction: Construction,
   at: Extract<Expression, { kind: 'new' }>,
 ): void {
-  if (mayHaveEffects(state, made.ref))
-    push(state, frame, made, {
+  if (mayHaveEffects(state, construction.ref))
+    pushConstructorCall(state, frame, construction, {
       ...at,
       kind: 'call',
       awaited: true,
@@ -48,7 +48,7 @@ export function pushConstruction(
 export function constructorReturnValue(
   state: InterpreterState,
   { home }: Frame,
-  { ref: { file, id }, self, args }: Made,
+  { ref: { file, id }, self, args }: Construction,
 ): Value | null {
   const { constructorId } = state.program.classFact({ file, id });
   if (
@@ -83,15 +83,15 @@ export function pushSuper(state: InterpreterState, frame: Frame, call: Call): vo
   if (ref === null) return;
   const base = state.program.baseOf(ref);
   if (base?.kind === 'class' && mayHaveEffects(state, base))
-    push(state, frame, { ref: base, self, args: call.args }, call.fact);
-  frame.nodes.push(...initialised(state, ref, self));
+    pushConstructorCall(state, frame, { ref: base, self, args: call.args }, call.fact);
+  frame.nodes.push(...initializerEffects(state, ref, self));
 }
 
 /** Adds a construction's effects to the frame as a call node, if there are any. */
-function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact): void {
-  const body = constructed(state, frame.home, made);
+function pushConstructorCall(state: InterpreterState, frame: Frame, construction: Construction, fact: CallFact): void {
+  const body = constructionEffects(state, frame.home, construction);
   if (kindsIn(body) === NO_KINDS) return;
-  const callee = constructorRef(state, made.ref);
+  const callee = constructorRef(state, construction.ref);
   pushCall(
     frame,
     fact,
@@ -119,16 +119,24 @@ function constructorRef(state: InterpreterState, { file, id }: ClassRef): Functi
 }
 
 /** Returns the effects of a construction, in order: an implicit base constructor, the field initializers, the constructor body. */
-function constructed(state: InterpreterState, home: FunctionRef, { ref, self, args }: Made): readonly Node[] {
+function constructionEffects(
+  state: InterpreterState,
+  home: FunctionRef,
+  { ref, self, args }: Construction,
+): readonly Node[] {
   const key = `new:${classKey(ref)}`;
   if (state.running.has(key)) return [];
   state.running.add(key);
   const { constructorId } = state.program.classFact(ref);
   const base = state.program.baseOf(ref);
-  const before =
-    base?.kind === 'class' ? (constructorId === null ? constructed(state, home, { ref: base, self, args }) : []) : [];
+  const inherited =
+    base?.kind === 'class'
+      ? constructorId === null
+        ? constructionEffects(state, home, { ref: base, self, args })
+        : []
+      : [];
   // In a class with a constructor and a base, `pushSuper` runs the field initializers instead.
-  const own = constructorId !== null && base?.kind === 'class' ? [] : initialised(state, ref, self);
+  const initializers = constructorId !== null && base?.kind === 'class' ? [] : initializerEffects(state, ref, self);
   const body =
     constructorId === null
       ? []
@@ -138,16 +146,22 @@ function constructed(state: InterpreterState, home: FunctionRef, { ref, self, ar
           home,
         }).nodes;
   state.running.delete(key);
-  return [...before, ...own, ...body];
+  return [...inherited, ...initializers, ...body];
 }
 
 /** Returns the effects of a class's field initializers, memoized. */
-function initialised(state: InterpreterState, ref: ClassRef, self: Value): readonly Node[] {
+function initializerEffects(state: InterpreterState, ref: ClassRef, self: Value): readonly Node[] {
   const key = `fields:${classKey(ref)}`;
   const known = state.summaries.get(key);
   if (known !== undefined) return known.nodes;
-  const maker = constructorRef(state, ref);
-  const frame: Frame = { ...moduleFrame(state, ref.file), ref: maker, home: maker, classRef: ref, self };
+  const constructorFn = constructorRef(state, ref);
+  const frame: Frame = {
+    ...moduleFrame(state, ref.file),
+    ref: constructorFn,
+    home: constructorFn,
+    classRef: ref,
+    self,
+  };
   state.summaries.set(key, { nodes: [], value: self, reads: false }); // a cycle ends here
   for (const { isStatic, value } of state.program.classFact(ref).fields)
     if (!isStatic && value !== null && containsCall(value)) evaluate(state, frame, value);
@@ -155,20 +169,20 @@ function initialised(state: InterpreterState, ref: ClassRef, self: Value): reado
   return frame.nodes;
 }
 
-const acting = new WeakMap<Program, Map<string, boolean>>();
+const mayHaveEffectsCache = new WeakMap<Program, Map<string, boolean>>();
 
 /** True if the constructors or field initializers contain a call or `new`, and so may have effects. */
 function mayHaveEffects(state: InterpreterState, ref: ClassRef): boolean {
-  const known = getOrMake(acting, state.program, () => new Map<string, boolean>());
+  const known = getOrMake(mayHaveEffectsCache, state.program, () => new Map<string, boolean>());
   const key = classKey(ref);
   return getOrMake(known, key, () =>
     chainOf(state, ref).some((each) =>
-      classActs(state.program.classFact(each), (id) => state.program.functionFact(each.file, id)),
+      callsWhenConstructed(state.program.classFact(each), (id) => state.program.functionFact(each.file, id)),
     ),
   );
 }
 
-function classActs({ constructorId, fields }: ClassFact, functionOf: (id: number) => FunctionFact): boolean {
+function callsWhenConstructed({ constructorId, fields }: ClassFact, functionOf: (id: number) => FunctionFact): boolean {
   if (fields.some(({ isStatic, value }) => !isStatic && value !== null && containsCall(value))) return true;
   if (constructorId === null) return false;
   const { body, parameters } = functionOf(constructorId);

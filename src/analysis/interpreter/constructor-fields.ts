@@ -13,7 +13,7 @@ import {
 } from '../domain/values.js';
 import { isMerge } from '../symbols/assignments.js';
 import type { ClassRef, Program } from '../symbols/program.js';
-import { inferConstructorArgument, isHandedIn, isLeftOut } from './allocation-sites.js';
+import { inferConstructorArgument, isArgumentPassed, isArgumentOmitted } from './allocation-sites.js';
 import { readKeyCopy } from './copied-by-key.js';
 import { evaluate } from './evaluate.js';
 import { instanceOf } from './instances.js';
@@ -36,8 +36,8 @@ export function constructorField(state: InterpreterState, ref: ClassRef, name: s
   for (const [at, step] of steps.entries()) {
     const copy = readKeyCopy(state.program, ref.file, step);
     const assigned = step.kind === 'expression' ? putOnThis(step.expression, name) : null;
-    const given = copy?.target.kind === 'this' ? { value: copy.source, isWhole: true } : assigned;
-    if (given === null) continue;
+    const origin = copy?.target.kind === 'this' ? { value: copy.source, isWhole: true } : assigned;
+    if (origin === null) continue;
     const home = homeOf(state, ref.file, fact);
     const frame: Frame = {
       ...moduleFrame(state, ref.file),
@@ -45,18 +45,18 @@ export function constructorField(state: InterpreterState, ref: ClassRef, name: s
       home,
       self: instanceOf(heir),
     };
-    const { names: used, variables } = usedBy(state.program, ref.file, given.value, steps.slice(0, at));
+    const { names: used, variables } = usedBy(state.program, ref.file, origin.value, steps.slice(0, at));
     fact.parameters.forEach(({ binding }, index) => {
       if (binding.kind !== 'name' || used.has(binding.name))
         bind(state, frame, binding, constructorParameter(state, ref, index, heir));
     });
     for (const { binding, value } of variables)
       if (value !== null) bind(state, frame, binding, evaluate(state, frame, value));
-    const value = evaluate(state, frame, given.value);
-    const field = given.isWhole
+    const value = evaluate(state, frame, origin.value);
+    const field = origin.isWhole
       ? union(...alternatives(value).map((each) => memberValue(state, frame, each, name)))
       : value;
-    if (isTold(field) || !given.isWhole) return field;
+    if (isTold(field) || !origin.isWhole) return field;
   }
   return UNKNOWN;
 }
@@ -108,38 +108,40 @@ export function constructorParameter(state: InterpreterState, ref: ClassRef, ind
   const parameter =
     constructorId === null ? undefined : state.program.functionFact(ref.file, constructorId).parameters[index];
   if (parameter === undefined || constructorId === null) return UNKNOWN;
-  const named = state.model.injectArguments(state, ref.file, state.program.functionFact(ref.file, constructorId))?.[
-    index
-  ];
-  if (named !== undefined && named.kind !== 'unknown') return named;
+  const fromFramework = state.model.injectArguments(
+    state,
+    ref.file,
+    state.program.functionFact(ref.file, constructorId),
+  )?.[index];
+  if (fromFramework !== undefined && fromFramework.kind !== 'unknown') return fromFramework;
   const inFile = (file: string, expression: Expression): Value =>
     evaluate(state, { ...moduleFrame(state, file), self: instanceOf(ref) }, expression);
   const injected = injectedInto(state, ref.file, parameter, inFile);
-  const givenAnywhere = (): Value => inferConstructorArgument(state, ref, index, heir);
+  const inferArgument = (): Value => inferConstructorArgument(state, ref, index, heir);
   if (
     injected.kind === 'external' &&
     injected.target === null &&
     parameter.type !== null &&
     parameter.type.args.length > 0
   )
-    return { ...injected, target: targetOf(injected, givenAnywhere()) };
+    return { ...injected, target: targetOf(injected, inferArgument()) };
   if (injected.kind !== 'unknown' && injected.kind !== 'maker')
-    return completed(state, narrowToPassed(injected, givenAnywhere), givenAnywhere);
-  const anywhere = givenAnywhere();
+    return fillFromArguments(state, narrowToPassed(injected, inferArgument), inferArgument);
+  const inferred = inferArgument();
   // A `maker` is a function known only by its type, so the actual argument is more precise.
-  const given = injected.kind === 'maker' && !isTold(anywhere) ? injected : orElse(anywhere, injected);
-  if (parameter.defaultValue === null || (isTold(given) && !isLeftOut(state, ref, index))) return given;
+  const passed = injected.kind === 'maker' && !isTold(inferred) ? injected : orElse(inferred, injected);
+  if (parameter.defaultValue === null || (isTold(passed) && !isArgumentOmitted(state, ref, index))) return passed;
   // If some caller passes an unknown value, the default is only one possibility, and is marked as `varying`.
   const byDefault = inFile(ref.file, parameter.defaultValue);
-  return isTold(given)
-    ? union(byDefault, given)
-    : orElse(isHandedIn(state, ref, index) ? varying(byDefault) : byDefault, given);
+  return isTold(passed)
+    ? union(byDefault, passed)
+    : orElse(isArgumentPassed(state, ref, index) ? varying(byDefault) : byDefault, passed);
 }
 
 /** Returns the table of a generic store, `Model<Entity>`, if all arguments passed for it have the same one: `super(orders)`. */
-function targetOf({ module, type }: ExternalValue, given: Value): string | null {
+function targetOf({ module, type }: ExternalValue, passed: Value): string | null {
   const targets = new Set(
-    alternatives(given).map((each) =>
+    alternatives(passed).map((each) =>
       each.kind === 'external' && each.module === module && each.type === type ? each.target : null,
     ),
   );
@@ -148,11 +150,11 @@ function targetOf({ module, type }: ExternalValue, given: Value): string | null 
 }
 
 /** Fills the unknown members of a declared type from the arguments passed: `constructor(parts: Parts)`. A library client replaces the type. */
-export function completed(state: InterpreterState, declared: Value, given: () => Value): Value {
+export function fillFromArguments(state: InterpreterState, declared: Value, getPassed: () => Value): Value {
   if (declared.kind === 'array' && declared.items.every(({ kind }) => kind === 'unknown' || kind === 'maker'))
-    return functionsAmong(given()) ?? declared;
+    return functionsAmong(getPassed()) ?? declared;
   if (declared.kind !== 'object') return declared;
-  const all = alternatives(given());
+  const all = alternatives(getPassed());
   const clients = all.filter(
     (each) => each.kind === 'external' && state.catalog.type(`${each.module}:${each.type}`) !== undefined,
   );
@@ -160,9 +162,14 @@ export function completed(state: InterpreterState, declared: Value, given: () =>
   const fields = new Map(declared.fields);
   for (const each of all)
     for (const [name, field] of each.kind === 'object' ? each.fields : []) {
-      const own = declared.fields.get(name) ?? UNKNOWN;
+      const declaredField = declared.fields.get(name) ?? UNKNOWN;
       if (!isTold(field)) continue;
-      fields.set(name, isTold(own) ? completed(state, own, () => field) : union(fields.get(name) ?? UNKNOWN, field));
+      fields.set(
+        name,
+        isTold(declaredField)
+          ? fillFromArguments(state, declaredField, () => field)
+          : union(fields.get(name) ?? UNKNOWN, field),
+      );
     }
   return { ...declared, fields };
 }
@@ -176,10 +183,10 @@ function functionsAmong(lists: Value): Value | null {
 }
 
 /** Narrows a type's implementations to those passed to the constructor: `new PlaceOrder(new StoredEvents(db))`. */
-function narrowToPassed(allowed: Value, given: () => Value): Value {
+function narrowToPassed(allowed: Value, getPassed: () => Value): Value {
   const all = alternatives(allowed);
   if (all.length < 2 || !all.every((each) => each.kind === 'instance' && each.isGuess)) return allowed;
-  const chosen = given();
+  const chosen = getPassed();
   const isAllowed = (value: Value): boolean =>
     value.kind === 'instance' &&
     all.some((each) => each.kind === 'instance' && each.ref.file === value.ref.file && each.ref.id === value.ref.id);

@@ -8,27 +8,27 @@ import { typeValue } from './typing.js';
 const DEEPEST = 3;
 
 /** Returns a method's return type as declared by the class, its bases or its interfaces: `abstract find(id: string): Promise<Order>`. */
-export function promisedResult(state: InterpreterState, ref: ClassRef, method: string): Value {
+export function declaredResult(state: InterpreterState, ref: ClassRef, method: string): Value {
   for (const cls of chainOf(state, ref)) {
-    const own = returnTypeInClass(state, cls, method);
-    if (own.kind !== 'unknown') return own;
+    const fromClass = returnTypeInClass(state, cls, method);
+    if (fromClass.kind !== 'unknown') return fromClass;
     for (const { name } of state.program.classFact(cls).interfaces) {
-      const told = returnTypeInInterface(state, state.program.lookup(cls.file, name), method, 0);
-      if (told.kind !== 'unknown') return told;
+      const fromInterface = returnTypeInInterface(state, state.program.lookup(cls.file, name), method, 0);
+      if (fromInterface.kind !== 'unknown') return fromInterface;
     }
   }
   return UNKNOWN;
 }
 
 /** Returns a method's return type as declared by an interface or its bases. A class may be used as an interface too. */
-function returnTypeInInterface(state: InterpreterState, port: Symbol | null, method: string, depth: number): Value {
-  if (port?.kind === 'class') return returnTypeInClass(state, port, method);
-  const fact = port?.kind === 'interface' ? state.program.interfaceFact(port.file, port.name) : undefined;
-  if (port?.kind !== 'interface' || fact === undefined || depth > DEEPEST) return UNKNOWN;
+function returnTypeInInterface(state: InterpreterState, symbol: Symbol | null, method: string, depth: number): Value {
+  if (symbol?.kind === 'class') return returnTypeInClass(state, symbol, method);
+  const fact = symbol?.kind === 'interface' ? state.program.interfaceFact(symbol.file, symbol.name) : undefined;
+  if (symbol?.kind !== 'interface' || fact === undefined || depth > DEEPEST) return UNKNOWN;
   const member = fact.members.find(({ name, isMethod }) => isMethod && name === method);
-  if (member !== undefined) return typeValue(state, port.file, member.type);
+  if (member !== undefined) return typeValue(state, symbol.file, member.type);
   const bases = fact.bases.map(({ name }) =>
-    returnTypeInInterface(state, state.program.lookup(port.file, name), method, depth + 1),
+    returnTypeInInterface(state, state.program.lookup(symbol.file, name), method, depth + 1),
   );
   return bases.find(({ kind }) => kind !== 'unknown') ?? UNKNOWN;
 }

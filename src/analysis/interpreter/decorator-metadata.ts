@@ -28,9 +28,9 @@ export function interceptorContextOf(
   fact: FunctionFact,
   { tells }: InterceptorMatcher,
 ): ReadonlyMap<string, Value> {
-  const own: ClassRef | null =
+  const handlerClass: ClassRef | null =
     self.kind === 'instance' ? self.ref : fact.classId === null ? null : { file, id: fact.classId };
-  const classes = own === null ? [] : chainOf(state, own);
+  const classes = handlerClass === null ? [] : chainOf(state, handlerClass);
   const ofClass = classes.flatMap((ref) =>
     state.program.classFact(ref).decorators.map((decorator) => ({ file: ref.file, decorator })),
   );
@@ -39,7 +39,7 @@ export function interceptorContextOf(
       tells.handler,
       { kind: 'decorated', id: `${file}#${fact.id}`, by: fact.decorators.map((decorator) => ({ file, decorator })) },
     ],
-    [tells.owner, { kind: 'decorated', id: `${own?.file ?? ''}#class${own?.id ?? ''}`, by: ofClass }],
+    [tells.owner, { kind: 'decorated', id: `${handlerClass?.file ?? ''}#class${handlerClass?.id ?? ''}`, by: ofClass }],
   ]);
 }
 
@@ -51,8 +51,8 @@ export function callMetadataReader(
   call: Call,
 ): Value | null {
   const method = call.method as string;
-  const told = receiver.extra?.get(method);
-  if (told?.kind === 'decorated') return told;
+  const target = receiver.extra?.get(method);
+  if (target?.kind === 'decorated') return target;
   const asking = state.catalog.type(`${receiver.module}:${receiver.type}`)?.asksDecorators?.[method];
   return asking === undefined ? null : readDecoratorMetadata(state, frame, asking, call);
 }
@@ -66,15 +66,15 @@ export function readDecoratorMetadata(
 ): Value | null {
   const { program } = state;
   const key = keyOf(program, frame, fact.args[0], args[0]);
-  const on = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);
-  if (key === null || on.length === 0) return null;
+  const targets = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);
+  if (key === null || targets.length === 0) return null;
   // For each target, whether the key may be set on it. `asking` is `each` for a reader that returns one result per target.
-  const found = on.map(
+  const maySet = targets.map(
     (each) =>
       each.kind !== 'decorated' || each.by.some(({ file, decorator }) => mayPut(program, { file, decorator }, key)),
   );
-  if (asking === 'each') return { kind: 'array', items: found.map((isThere) => (isThere ? UNKNOWN : NOTHING)) };
-  const first = on[found.indexOf(true)];
+  if (asking === 'each') return { kind: 'array', items: maySet.map((isThere) => (isThere ? UNKNOWN : NOTHING)) };
+  const first = targets[maySet.indexOf(true)];
   return first === undefined ? NOTHING : first.kind === 'decorated' && isSet(state, first, key) ? THERE : null;
 }
 
@@ -83,10 +83,10 @@ function isSet(state: InterpreterState, { by }: Extract<Value, { kind: 'decorate
   return by
     .flatMap(({ file, decorator }) => decoratorsIn(state, file, decorator))
     .some(
-      ({ name, args: [under, value] }) =>
+      ({ name, args: [metadataKey, value] }) =>
         state.catalog.isMarker(name) &&
-        under?.kind === 'string' &&
-        `"${under.value}` === key &&
+        metadataKey?.kind === 'string' &&
+        `"${metadataKey.value}` === key &&
         value?.kind === 'boolean' &&
         value.value,
     );

@@ -68,7 +68,7 @@ export function definitionOf(scope: Scope, name: string): Expression | null {
 }
 
 /** Returns the index of the parameter that an expression derives from; null if there is none, or several. */
-export function parameterBehind(scope: Scope, e: Expression, depth = 0): number | null {
+export function sourceParameter(scope: Scope, e: Expression, depth = 0): number | null {
   const found = new Set<number>();
   visitExpression(e, (part) => {
     if (part.kind !== 'name') return;
@@ -146,7 +146,7 @@ function parameterOfName(scope: Scope, name: string, depth: number): number | nu
   for (let current: Scope | null = scope; current !== null; current = current.parent) {
     if (current.parameters.has(name)) return current.isBoundary ? (current.parameters.get(name) ?? null) : null;
     const definition = current.definitions.get(name);
-    if (definition !== undefined && depth < 6) return parameterBehind(current, definition, depth + 1);
+    if (definition !== undefined && depth < 6) return sourceParameter(current, definition, depth + 1);
     if (current.isBoundary) return null;
   }
   return null;

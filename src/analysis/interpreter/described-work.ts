@@ -7,7 +7,7 @@ import { spanOf } from '../symbols/keys.js';
 import { transactionAt, type Frame, type InterpreterState } from './state.js';
 
 /** Start indexes in `frame.nodes` of the arguments' effects, and of the call's own, which follow. */
-interface Places {
+interface EffectIndexes {
   readonly args: number;
   readonly call: number;
 }
@@ -16,9 +16,14 @@ interface Places {
  * `client.transaction(Effect.gen(function* () { … }))`: the callee runs the lazy argument,
  * so this moves the effects of the arguments into the transaction that the call opens.
  */
-export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFact, { args, call }: Places): void {
+export function runLazyArguments(
+  state: InterpreterState,
+  frame: Frame,
+  fact: CallFact,
+  { args, call }: EffectIndexes,
+): void {
   const { nodes } = frame;
-  if (args === call || !fact.args.some((arg) => isDescription(state, frame.file, arg))) return;
+  if (args === call || !fact.args.some((arg) => isLazyComputation(state, frame.file, arg))) return;
   const isOpened =
     hasKind(kindsIn(nodes, call), 'transaction') ||
     (fact.callee.kind === 'member' && TRANSACTION_METHOD.test(fact.callee.name));
@@ -40,9 +45,10 @@ export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFa
 }
 
 /** True for a call that builds a lazy computation: `Effect.gen(…)`, `Effect.tryPromise(…).pipe(…)`. */
-function isDescription(state: InterpreterState, file: string, e: Expression): boolean {
+function isLazyComputation(state: InterpreterState, file: string, e: Expression): boolean {
   if (e.kind !== 'call') return false;
-  if (e.callee.kind === 'member' && e.callee.object.kind === 'call') return isDescription(state, file, e.callee.object);
+  if (e.callee.kind === 'member' && e.callee.object.kind === 'call')
+    return isLazyComputation(state, file, e.callee.object);
   const symbol = state.program.lookup(file, dotted(e.callee) ?? '');
   return symbol?.kind === 'external' && state.catalog.isDescriber(symbol.module);
 }

@@ -27,10 +27,10 @@ import { runAccessor } from './accessors.js';
 import { assign } from './assigning.js';
 import { evaluateCall } from './calls.js';
 import { pushSettled } from './chains.js';
-import { handOver, makeFunction, noteMade } from './closures.js';
-import { anyOf, isThing, spreadable } from './collections.js';
+import { handOver, makeFunction, noteUnrunClosure } from './closures.js';
+import { anyOf, isObjectLike, spreadable } from './collections.js';
 import { findExtraExport, ownExports } from './commonjs.js';
-import { comparedConstant } from './constants.js';
+import { decideComparison } from './constants.js';
 import { resolveMemberWithFallback } from './field-based.js';
 import { namedByFolder } from './folder-names.js';
 import { globalName, globalValue } from './globals.js';
@@ -42,9 +42,9 @@ import { moduleValue } from './modules.js';
 import { newValue } from './new-values.js';
 import { asMethod } from './prototypes.js';
 import { awaitedValue } from './queries.js';
-import { emptyWrite, SENSES, withoutWrite } from './row-count-tests.js';
+import { emptyWrite, PRESENCE_OPERATORS, withoutWrite } from './row-count-tests.js';
 import { setByClosures } from './set-by-closures.js';
-import { lateClass, withOtherTexts } from './php-members.js';
+import { lateClass, widenPropertyDefault } from './php-members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { filledByType, typeValue } from './typing.js';
 
@@ -87,7 +87,7 @@ export function evaluate(state: InterpreterState, frame: Frame, e: Expression): 
       const value = state.model.await(state, frame, e.of, operand) ?? operand;
       pushSettled(frame, e.of);
       // `yield` and `yield*` are also `await` nodes, with `gives` set. A generator's result is the list of its items.
-      if (e.gives !== undefined && isThing(value))
+      if (e.gives !== undefined && isObjectLike(value))
         frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });
       // In the Effect library, `yield* Orders` asks for the service with that tag.
       return value.kind === 'class'
@@ -118,7 +118,7 @@ export function evaluate(state: InterpreterState, frame: Frame, e: Expression): 
 
 /** Evaluates `!audit` or `audit === undefined` for an operand known to be present or absent. */
 function presenceTestValue(operator: string | undefined, isThere: boolean): Value {
-  const sense = SENSES.get(operator ?? '');
+  const sense = PRESENCE_OPERATORS.get(operator ?? '');
   return sense === undefined ? UNKNOWN : sense === isThere ? THERE : NOTHING;
 }
 
@@ -145,7 +145,7 @@ export function nameValue(state: InterpreterState, frame: Frame, name: string): 
     if (value !== undefined) return orOfLibrary(state, name, value);
   }
   if (name === 'undefined') return UNDEFINED;
-  if (name === 'arguments') return givenArguments(frame);
+  if (name === 'arguments') return argumentsObject(frame);
   const value = moduleValue(state, frame.file, name);
   if (value.kind === 'unknown' && state.program.lookup(frame.file, name) === null && name !== EXPORTED) {
     const known = orOfLibrary(state, name, orElse(globalValue(state, frame.file, name), value));
@@ -158,13 +158,15 @@ export function nameValue(state: InterpreterState, frame: Frame, name: string): 
 
 /** Returns the value or, if it is unknown, the global or conventional parameter that an adapter declares. `module:*` is a whole package. */
 function orOfLibrary({ catalog }: InterpreterState, name: string, value: Value): Value {
-  const told = isKnown(value) && value.kind !== 'undefined' ? undefined : catalog.variable(name);
-  if (told === undefined) return value;
-  return told.endsWith(':*') ? { kind: 'symbol', module: told.slice(0, -':*'.length), name: '*' } : externalOf(told);
+  const declared = isKnown(value) && value.kind !== 'undefined' ? undefined : catalog.variable(name);
+  if (declared === undefined) return value;
+  return declared.endsWith(':*')
+    ? { kind: 'symbol', module: declared.slice(0, -':*'.length), name: '*' }
+    : externalOf(declared);
 }
 
 /** Returns `arguments` of the nearest enclosing non-arrow function. */
-function givenArguments({ scope }: Frame): Value {
+function argumentsObject({ scope }: Frame): Value {
   for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)
     if (current.given !== undefined) return { kind: 'array', items: [...current.given] };
   return UNKNOWN;
@@ -181,16 +183,16 @@ function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expr
   if (globalName(e) !== null) return globalValue(state, frame.file, e.name);
   if (e.name === EXPORTED && e.object.kind === 'name' && e.object.name === 'module')
     return ownExports(state, frame.file);
-  const beside = findExtraExport(state, frame, e);
-  if (beside !== null) return beside;
+  const extraExport = findExtraExport(state, frame, e);
+  if (extraExport !== null) return extraExport;
   const object = lateClass(frame, e) ?? evaluate(state, frame, e.object);
   const read = (value: Value): Value =>
-    withOtherTexts(state, e, { object: value, value: resolveMemberWithFallback(state, frame, value, e.name) });
-  return reading(frame, e, () => mapAlternatives(object, read));
+    widenPropertyDefault(state, e, { object: value, value: resolveMemberWithFallback(state, frame, value, e.name) });
+  return withAccessSite(frame, e, () => mapAlternatives(object, read));
 }
 
 /** Runs `read` with `at` as the current access site, so that a getter's call is recorded there. */
-export function reading<T>(frame: Frame, at: Range, read: () => T): T {
+export function withAccessSite<T>(frame: Frame, at: Range, read: () => T): T {
   const outer = frame.at;
   frame.at = at;
   const value = read();
@@ -221,18 +223,18 @@ function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
   let client: ExternalValue | null = null;
   for (const property of e.properties) {
     const key = property.key === undefined ? null : evaluate(state, frame, property.key);
-    const given =
+    const evaluated =
       property.name === null && key === null
         ? spreadable(state, evaluate(state, frame, property.value))
         : evaluate(state, frame, property.value);
     if (
       // In a project that builds its own request context, a registered handler in an object escapes.
       state.contextTypes.size > 0 &&
-      given.kind === 'function' &&
-      state.handlers.has(functionKey(given.file, given.id))
+      evaluated.kind === 'function' &&
+      state.handlers.has(functionKey(evaluated.file, evaluated.id))
     )
-      handOver(state, [given]);
-    const value = property.value.kind === 'function' ? ownMethod(state, given, object) : given;
+      handOver(state, [evaluated]);
+    const value = property.value.kind === 'function' ? bindToLiteral(state, evaluated, object) : evaluated;
     if (key !== null)
       fields.set(
         key.kind === 'string' ? key.value : ANY_FIELD,
@@ -286,11 +288,11 @@ function ownMembers(
 }
 
 /** Binds `this` in a method of an object literal to the object. */
-function ownMethod(state: InterpreterState, value: Value, object: Value): Value {
+function bindToLiteral(state: InterpreterState, value: Value, object: Value): Value {
   const method = value.kind === 'function' ? asMethod(state, { ...value, self: UNKNOWN }, object) : value;
   if (value.kind !== 'function' || method.kind !== 'function' || method.self.kind !== 'object') return value;
   if (method.scope === null) state.owners.set(functionKey(method.file, method.id), object);
-  else noteMade(state, method);
+  else noteUnrunClosure(state, method);
   return method;
 }
 
@@ -300,21 +302,21 @@ function narrowedChoice(
   frame: Frame,
   { first, arms }: Extract<Expression, { kind: 'choice' }>,
 ): Value | null {
-  const [asked] =
+  const [tested] =
     first.kind === 'call' && first.callee.kind === 'member' && first.callee.name === 'isArray' ? first.args : [];
-  const value = asked?.kind === 'name' ? nameValue(state, frame, asked.name) : UNKNOWN;
+  const value = tested?.kind === 'name' ? nameValue(state, frame, tested.name) : UNKNOWN;
   if (
-    asked?.kind !== 'name' ||
+    tested?.kind !== 'name' ||
     arms.length !== 2 ||
     value.kind !== 'union' ||
     !value.of.some(({ kind }) => kind === 'array')
   )
     return null;
-  const within = (isList: boolean): Frame => {
-    const names = new Names([[asked.name, union(...value.of.filter(({ kind }) => (kind === 'array') === isList))]]);
+  const narrowedFrame = (isList: boolean): Frame => {
+    const names = new Names([[tested.name, union(...value.of.filter(({ kind }) => (kind === 'array') === isList))]]);
     return { ...frame, scope: { ...frame.scope, parent: frame.scope, names } };
   };
-  return union(...arms.map((arm, index) => evaluate(state, within(index === 0), arm)));
+  return union(...arms.map((arm, index) => evaluate(state, narrowedFrame(index === 0), arm)));
 }
 
 /** True for an empty default, as in `?? false`, `?? []` or `?? {}`. */
@@ -340,7 +342,7 @@ function choiceValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
   const narrowed = e.yieldsFirst ? null : narrowedChoice(state, frame, e);
   if (narrowed !== null) return narrowed;
   const first = evaluate(state, frame, e.first);
-  const truth = (e.yieldsFirst ? null : comparedConstant(state, frame, e.first)) ?? truthOf(first);
+  const truth = (e.yieldsFirst ? null : decideComparison(state, frame, e.first)) ?? truthOf(first);
   const chosen = (arm: Expression): Value =>
     mayVary(first) ? varying(evaluate(state, frame, arm)) : evaluate(state, frame, arm);
   if (e.yieldsFirst) {

@@ -14,38 +14,40 @@ interface Test {
 /** The steps of a closure, by its id. */
 type BodyOf = (id: number) => readonly Step[];
 
-const known = new WeakMap<readonly Step[], readonly Step[]>();
+const cache = new WeakMap<readonly Step[], readonly Step[]>();
 
 /** Rewrites consecutive, mutually exclusive tests as an else-if chain: `if (kind === PAID) …; if (kind === SENT) …`. */
 export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   if (steps.length < 2) return steps;
-  let result = known.get(steps);
+  let result = cache.get(steps);
   if (result === undefined)
-    known.set(
+    cache.set(
       steps,
       (result = steps.some((step, index) => step.kind === 'if' && steps[index + 1]?.kind === 'if')
-        ? joined(steps, bodyOf)
+        ? nestExclusiveIfs(steps, bodyOf)
         : steps),
     );
   return result;
 }
 
 /** Nests each run of exclusive `if` steps, so that each is the `else` of the one before. */
-function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
+function nestExclusiveIfs(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   const result: Step[] = [];
   for (let at = 0; at < steps.length;) {
-    const row = leadingExclusiveIfs(steps.slice(at), bodyOf);
+    const exclusive = leadingExclusiveIfs(steps.slice(at), bodyOf);
     result.push(
-      row.length > 1 ? row.reduceRight((next, step) => ({ ...step, otherwise: [next] })) : (steps[at] as Step),
+      exclusive.length > 1
+        ? exclusive.reduceRight((next, step) => ({ ...step, otherwise: [next] }))
+        : (steps[at] as Step),
     );
-    at += Math.max(row.length, 1);
+    at += Math.max(exclusive.length, 1);
   }
   return result;
 }
 
 /** Returns the leading `if` steps whose tests are mutually exclusive. */
 function leadingExclusiveIfs(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
-  const row: If[] = [];
+  const exclusive: If[] = [];
   const constants = new Set<string>();
   let first: Test | null = null;
   for (const step of steps) {
@@ -57,12 +59,12 @@ function leadingExclusiveIfs(steps: readonly Step[], bodyOf: BodyOf): readonly I
       constants.has(test.constant)
     )
       break;
-    row.push(step);
+    exclusive.push(step);
     constants.add(test.constant);
     first ??= test;
     if (assigns(step.then, test.subject, bodyOf)) break;
   }
-  return row;
+  return exclusive;
 }
 
 function testOf(test: Expression): Test | null {

@@ -36,27 +36,27 @@ export const ANYTHING = '*';
 const DECORATE = 'decorate';
 
 /** A property of a type, and the file that sets or reads it. */
-interface Extended {
+interface PropertyRef {
   readonly file: string;
   readonly type: string;
   readonly name: string;
 }
 
 /** Records a property set on an extensible framework type, or on `ANYTHING`. */
-export function noteExtension(state: InterpreterState, { file, type, name }: Extended, given: Value): void {
+export function noteExtension(state: InterpreterState, { file, type, name }: PropertyRef, assigned: Value): void {
   const value =
-    given.kind === 'array' && given.items.length === 0 && state.catalog.type(type)?.isOfRequest === true
+    assigned.kind === 'array' && assigned.items.length === 0 && state.catalog.type(type)?.isOfRequest === true
       ? listOfRequest(state, `${type}.${name}`)
-      : given;
+      : assigned;
   if (
     (type !== ANYTHING && state.catalog.type(type)?.puts === undefined) ||
     value.kind === 'unknown' ||
     value.kind === 'undefined'
   )
     return;
-  const [key, home, { values }] = [`${type}.${name}`, state.packageOf(file), state.extensions];
+  const [key, packageFolder, { values }] = [`${type}.${name}`, state.packageOf(file), state.extensions];
   const known = values.get(key);
-  values.set(key, new Map([...(known ?? []), [home, union(known?.get(home) ?? UNKNOWN, value)]]));
+  values.set(key, new Map([...(known ?? []), [packageFolder, union(known?.get(packageFolder) ?? UNKNOWN, value)]]));
 }
 
 /** Returns the list for a per-request array that handlers fill: `ctx.events = []`. */
@@ -67,7 +67,7 @@ function listOfRequest({ fields, lists }: InterpreterState, key: string): Value 
 }
 
 /** Returns the value of an added property as seen from a file, after running the functions that may set it. */
-export function extensionOf(state: InterpreterState, { file, type, name }: Extended): Value {
+export function extensionOf(state: InterpreterState, { file, type, name }: PropertyRef): Value {
   if (!state.extensions.sought.has(name)) {
     state.extensions.sought.add(name);
     runPropertySetters(state, name);
@@ -81,9 +81,9 @@ export function noteDecoration(state: InterpreterState, file: string, { method, 
   const at = args[1]?.kind === 'string' && args.length > 2 ? 1 : 0;
   const [name, value, options] = [args[at], args[at + 1], args[at + 2]];
   // With hapi's `{ apply: true }`, the value is a factory.
-  const isMade = options?.kind === 'object' && options.fields.has('apply');
+  const isFactory = options?.kind === 'object' && options.fields.has('apply');
   if (name?.kind === 'string' && value !== undefined)
-    noteExtension(state, { file, type: ANYTHING, name: name.value }, isMade ? factoryResult(state, value) : value);
+    noteExtension(state, { file, type: ANYTHING, name: name.value }, isFactory ? factoryResult(state, value) : value);
 }
 
 /** Returns the value set in the file's own package, or else the union over all packages. */
@@ -114,7 +114,7 @@ export function callFramework(
   const handler = state.catalog.handler(type, method);
   if (handler !== undefined && (handler.events === undefined || handler.events.includes(textOf(call, [0]) ?? '')))
     noteHandlers(state, call.args, {
-      given: handler.gives.map((name) =>
+      args: handler.gives.map((name) =>
         name === null
           ? UNKNOWN
           : externalOf(name, state.catalog.type(name)?.typed === undefined ? {} : { extra: receiver.extra }),
@@ -123,24 +123,25 @@ export function callFramework(
     });
   const name = shape?.puts === undefined ? null : textOf(call, [0]);
   if (name === null) return null;
-  const on = shape?.puts?.[method];
-  if (on !== undefined && call.args[1] !== undefined) {
-    const value = givenBy(state, call.args[1]);
-    noteExtension(state, { file, type: on, name }, value);
+  const extendedType = shape?.puts?.[method];
+  if (extendedType !== undefined && call.args[1] !== undefined) {
+    const value = unwrapGetter(state, call.args[1]);
+    noteExtension(state, { file, type: extendedType, name }, value);
     // The application may be passed to functions with no known caller: `rename(app, order)`.
-    if (state.catalog.type(on)?.isOfRequest !== true) noteExtension(state, { file, type: ANYTHING, name }, value);
+    if (state.catalog.type(extendedType)?.isOfRequest !== true)
+      noteExtension(state, { file, type: ANYTHING, name }, value);
   }
   if (shape?.finds?.includes(method) !== true || call.args.length !== 1) return null;
   return orDeclared(receiver, name, extensionOf(state, { file, type, name }));
 }
 
 /** Returns the value that the project set, or else the one that the type declares. */
-export function orDeclared({ extra }: ExternalValue, name: string, put: Value): Value {
-  return isKnown(put) ? put : (extra?.get(name) ?? put);
+export function orDeclared({ extra }: ExternalValue, name: string, assigned: Value): Value {
+  return isKnown(assigned) ? assigned : (extra?.get(name) ?? assigned);
 }
 
 /** Returns the value itself, or the result of its getter: `{ getter() { return bus; } }`. */
-function givenBy(state: InterpreterState, value: Value): Value {
+function unwrapGetter(state: InterpreterState, value: Value): Value {
   const getter = value.kind === 'object' ? value.fields.get('getter') : undefined;
   return getter?.kind === 'function' ? factoryResult(state, getter) : value;
 }
@@ -157,14 +158,14 @@ function factoryResult(state: InterpreterState, value: Value): Value {
 }
 
 /** The arguments and the receiver with which a framework calls a handler. */
-interface Calling {
-  readonly given: readonly Value[];
+interface Invocation {
+  readonly args: readonly Value[];
   /** The receiver; null if unknown. */
   readonly self: Value | null;
 }
 
 /** Records how the framework will call the functions among these values, also inside arrays and objects: `{ preHandler: [check] }`. */
-function noteHandlers(state: InterpreterState, values: readonly Value[], calling: Calling, depth = 0): void {
+function noteHandlers(state: InterpreterState, values: readonly Value[], calling: Invocation, depth = 0): void {
   for (const value of values.flatMap(alternatives)) {
     if (value.kind === 'function')
       noteHandler(state, functionKey(value.file, value.id), state.program.functionFact(value.file, value.id), calling);
@@ -177,12 +178,12 @@ function noteHandler(
   state: InterpreterState,
   key: string,
   { isArrow, classId }: FunctionFact,
-  { given, self }: Calling,
+  { args, self }: Invocation,
 ): void {
   // Each plug-in gets its own application instance (identified by `madeAt`), a child of the one that registers it.
   state.handlers.set(
     key,
-    given.map((each) =>
+    args.map((each) =>
       each.kind === 'external' && state.catalog.type(`${each.module}:${each.type}`)?.routing !== undefined
         ? { ...each, madeAt: key }
         : each,
@@ -195,11 +196,11 @@ function noteHandler(
 function runSite(state: InterpreterState, { file, fact }: Site, name: string): void {
   const before = countValuesOf(state, name);
   const facts = state.program.facts(file);
-  const run = (value: FunctionValue, own: FunctionFact): Value =>
+  const run = (value: FunctionValue, runFact: FunctionFact): Value =>
     summarizeFunction(state, {
       value,
-      args: state.handlers.get(functionKey(file, own.id)) ?? [],
-      home: homeOf(state, file, own),
+      args: state.handlers.get(functionKey(file, runFact.id)) ?? [],
+      home: homeOf(state, file, runFact),
       isEntry: true,
     }).value;
   for (
@@ -208,11 +209,11 @@ function runSite(state: InterpreterState, { file, fact }: Site, name: string): v
     at = at.parent === null ? undefined : facts.functions[at.parent]
   ) {
     const value =
-      closureOf(state, file, at.id) ?? (at.parent === null || at.classId !== null ? ownFunction(file, at) : null);
+      closureOf(state, file, at.id) ?? (at.parent === null || at.classId !== null ? toFunctionValue(file, at) : null);
     if (value?.kind !== 'function') continue;
     // `const bring = (bus) => (request, response, next) => { request.bus = bus; next(); }`
-    for (const made of alternatives(run(value, at)))
-      if (made.kind === 'function' && made.file === file && made.id === fact.id) run(made, fact);
+    for (const returned of alternatives(run(value, at)))
+      if (returned.kind === 'function' && returned.file === file && returned.id === fact.id) run(returned, fact);
     if (countValuesOf(state, name) > before) return;
   }
 }
@@ -227,7 +228,7 @@ function countValuesOf({ extensions: { values } }: InterpreterState, name: strin
 }
 
 /** Returns the value of a top-level function or method, with its `this`. */
-function ownFunction(file: string, { id, classId, isStatic }: FunctionFact): Value {
+function toFunctionValue(file: string, { id, classId, isStatic }: FunctionFact): Value {
   const ref = classId === null ? null : { file, id: classId };
   return {
     kind: 'function',
@@ -274,13 +275,13 @@ function propertySetBy(catalog: Catalog, call: Extract<Expression, { kind: 'call
   const { callee, args } = call;
   const [first] = args;
   return (
-    decoration(call) ??
+    decoratedName(call) ??
     (callee.kind === 'member' && catalog.isPut(callee.name) && first?.kind === 'string' ? first.value : null)
   );
 }
 
 /** Returns the property name in a `decorate` call, or null for any other call. */
-export function decoration({ callee, args }: Extract<Expression, { kind: 'call' }>): string | null {
+export function decoratedName({ callee, args }: Extract<Expression, { kind: 'call' }>): string | null {
   if (callee.kind !== 'member' || callee.name !== DECORATE) return null;
   const name = args.length > 2 && args[1]?.kind === 'string' ? args[1] : args[0];
   return name?.kind === 'string' ? name.value : null;

@@ -9,23 +9,23 @@ import { homeOf, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 
 /** A factory function with a declared return type, or an object literal with a declared type: `const store: Store = { … }`. */
-type Maker = { readonly file: string; readonly makes: Written } & (
+type Maker = { readonly file: string; readonly makes: TypeInFile } & (
   { readonly id: number } | { readonly object: Expression }
 );
 
 /** A type and the file that mentions it. `isLater`: the factory returns a function that returns the type, `createStore(db): () => Store`. */
-interface Written {
+interface TypeInFile {
   readonly file: string;
   readonly type: TypeFact;
   readonly isLater?: boolean;
 }
 
 /** Above these counts the result is unknown. More factories than objects are allowed, since many only forward a result: `getStore()`. */
-const MOST = 3;
+const MOST_OBJECTS = 3;
 const MOST_MAKERS = 16;
 
 /** Returns the non-class implementations of an interface: object literals of that type, and results of factories such as `createBus(): Bus`. */
-export function madeObjects(state: InterpreterState, symbol: Symbol, members: readonly MemberFact[]): Value {
+export function objectImplementations(state: InterpreterState, symbol: Symbol, members: readonly MemberFact[]): Value {
   if (!members.some(({ isMethod }) => isMethod)) return UNKNOWN;
   const key = `${symbolKey(symbol)}:made`;
   const known = state.instances.get(key);
@@ -36,15 +36,18 @@ export function madeObjects(state: InterpreterState, symbol: Symbol, members: re
   const declared = makers.flatMap((maker) =>
     'object' in maker ? alternatives(valueAt(state, maker.file, null, maker.object)) : [],
   );
-  state.instances.set(key, eachOf(declared)); // a factory may depend on one of these, or just return it
-  const made = eachOf([...declared, ...makers.flatMap((maker) => ('id' in maker ? madeBy(state, maker) : []))]);
-  const chosen = alternatives(made).length > MOST ? UNKNOWN : made;
+  state.instances.set(key, unionOfObjects(declared)); // a factory may depend on one of these, or just return it
+  const candidates = unionOfObjects([
+    ...declared,
+    ...makers.flatMap((maker) => ('id' in maker ? runFactory(state, maker) : [])),
+  ]);
+  const chosen = alternatives(candidates).length > MOST_OBJECTS ? UNKNOWN : candidates;
   state.instances.set(key, chosen);
   return chosen;
 }
 
 /** Returns the union of the objects among the values. Several are marked as guesses, since the service uses only one. */
-function eachOf(values: readonly Value[]): Value {
+function unionOfObjects(values: readonly Value[]): Value {
   const objects = alternatives(union(...values)).filter(
     (value) => value.kind === 'object' || value.kind === 'instance',
   );
@@ -52,14 +55,14 @@ function eachOf(values: readonly Value[]): Value {
 }
 
 /** Runs a factory, and also the function that it returns if `isLater`. Returns the possible results. */
-function madeBy(
+function runFactory(
   state: InterpreterState,
   { file, id, makes }: Extract<Maker, { readonly id: number }>,
 ): readonly Value[] {
-  const made = resultsOf(state, { kind: 'function', file, id, self: UNKNOWN, scope: null });
+  const results = resultsOf(state, { kind: 'function', file, id, self: UNKNOWN, scope: null });
   return makes.isLater === true
-    ? made.flatMap((each) => (each.kind === 'function' ? resultsOf(state, each) : []))
-    : made;
+    ? results.flatMap((each) => (each.kind === 'function' ? resultsOf(state, each) : []))
+    : results;
 }
 
 function resultsOf(state: InterpreterState, fn: FunctionValue): readonly Value[] {
@@ -116,7 +119,7 @@ function producedType(
     type,
     isLater,
   }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
-): Written | null {
+): TypeInFile | null {
   if (type?.kind === 'function')
     return isLater === true ? null : producedType(program, { file, type: type.args[0], isLater: true });
   if (type?.kind !== 'reference') return null;

@@ -5,7 +5,7 @@ import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
 import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
-import { ANYTHING, decoration, runPropertySetters, seenFrom } from './extensions.js';
+import { ANYTHING, decoratedName, runPropertySetters, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
 import type { Extension, Frame, InterpreterState } from './state.js';
@@ -21,13 +21,13 @@ export function resolveMemberWithFallback(state: InterpreterState, frame: Frame,
     value.kind === 'unknown'
       ? value.foreign === undefined
       : value.kind === 'object' && ![name, promisified(name), ANY_FIELD].some((each) => value.fields.has(each));
-  const own = isOpen ? UNKNOWN : memberValue(state, frame, value, name);
+  const direct = isOpen ? UNKNOWN : memberValue(state, frame, value, name);
   const mayBeDecorated =
-    own.kind === 'unknown' &&
+    direct.kind === 'unknown' &&
     value.kind === 'external' &&
     state.catalog.isForeign(value.module) &&
     nameIndex(state).decorated.has(name);
-  const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), own) : own;
+  const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), direct) : direct;
   // An unknown member that is named like a data access object counts as coming from a placeholder package.
   return found.kind === 'unknown' && found.foreign === undefined && DATA_ACCESS_OBJECT.test(name)
     ? { kind: 'unknown', foreign: 'data-access' }
@@ -43,16 +43,16 @@ function resolvePropertyByName(state: InterpreterState, file: string, name: stri
   if (!nameIndex(state).all.has(name)) return UNKNOWN;
   if (!byName.known.has(name)) {
     // A lookup nested in another may be incomplete. Counting a change keeps its callers from being memoized.
-    if (byName.isSeeking) state.kept.changes += 1;
-    else byName.known.set(name, seek(state, name));
+    if (byName.isSeeking) state.asyncContext.changes += 1;
+    else byName.known.set(name, findAssignedValues(state, name));
   }
   const all = alternatives(seenFrom(state, file, byName.known.get(name)));
-  const [thing, other] = all.length > 1 ? all.filter((each) => !isStub(state, each)) : all;
-  return thing === undefined || other !== undefined || !isService(state, thing) ? UNKNOWN : asGuess(thing);
+  const [candidate, other] = all.length > 1 ? all.filter((each) => !isStub(state, each)) : all;
+  return candidate === undefined || other !== undefined || !isService(state, candidate) ? UNKNOWN : asGuess(candidate);
 }
 
 /** Runs the functions that assign a property, on a budget of their own. Returns the assigned values by package. */
-function seek(state: InterpreterState, name: string): Extension {
+function findAssignedValues(state: InterpreterState, name: string): Extension {
   const { budget, depth, cuts, cut } = state;
   Object.assign(state, { budget: BUDGET, depth: 0, cut: new Map() });
   state.byName.isSeeking = true;
@@ -78,12 +78,12 @@ function isStub({ program }: InterpreterState, value: Value): boolean {
 }
 
 /** Marks a value as guessed from its name: its effects are reported with less confidence, and not rewritten. */
-function asGuess(thing: Value): Value {
-  return thing.kind === 'external'
-    ? { ...thing, isUncertain: true }
-    : thing.kind === 'instance'
-      ? { ...thing, isGuess: true }
-      : thing;
+function asGuess(value: Value): Value {
+  return value.kind === 'external'
+    ? { ...value, isUncertain: true }
+    : value.kind === 'instance'
+      ? { ...value, isGuess: true }
+      : value;
 }
 
 /** True for a service or client, as opposed to plain data or a transaction, which differs on each use. */
@@ -104,7 +104,7 @@ export function groupsOf(state: InterpreterState): Groups {
   return nameIndex(state).groups;
 }
 
-interface Names {
+interface NameIndex {
   /** The names that may be resolved by name alone. */
   readonly all: ReadonlySet<string>;
   /** Names that are registered with a framework, as by `server.decorate`. */
@@ -113,18 +113,18 @@ interface Names {
 }
 
 /** Collects receiver names of possible writes and publishes (`bus` in `ctx.bus.emit(…)`), and names registered by `server.decorate('request', 'bus', bus)`. */
-const nameIndex = oncePerObject((state: InterpreterState): Names => {
+const nameIndex = oncePerObject((state: InterpreterState): NameIndex => {
   const receivers = new Set<string>();
   const decorated = new Set<string>();
-  const own = ownEffectNames(state);
+  const effectMethods = ownEffectNames(state);
   const groups = noGroups();
   for (const facts of state.program.files.values()) {
     visitFile(facts, (e) => {
       if (e.kind !== 'call') return;
       noteGroupCall(state, groups, { file: facts.file, call: e });
-      const told = decoration(e);
-      if (told !== null) decorated.add(told);
-      if (e.callee.kind === 'member' && (own.has(e.callee.name) || state.catalog.isEffectName(e.callee.name)))
+      const decoratedProperty = decoratedName(e);
+      if (decoratedProperty !== null) decorated.add(decoratedProperty);
+      if (e.callee.kind === 'member' && (effectMethods.has(e.callee.name) || state.catalog.isEffectName(e.callee.name)))
         addNames(e.callee.object, receivers);
     });
   }

@@ -20,11 +20,11 @@ export function namedByFolder(state: InterpreterState, from: string, name: strin
   // The adapter gives the library type of the folder's files, or `exports` for a file's own `module.exports` (`*default`).
   const yields = found === undefined ? undefined : state.catalog.folders.get(found.folder);
   if (found === undefined || yields === undefined) return UNKNOWN;
-  const whole = state.program.exportOf(found.file, '*default');
-  if (yields === 'exports') return valueOfSymbol(state, whole ?? { kind: 'namespace', file: found.file });
+  const moduleExports = state.program.exportOf(found.file, '*default');
+  if (yields === 'exports') return valueOfSymbol(state, moduleExports ?? { kind: 'namespace', file: found.file });
   // The folder may hold another library's models instead of the framework's.
-  const own = whole === null ? UNKNOWN : valueOfSymbol(state, whole);
-  return own.kind === 'external' || own.kind === 'class' ? own : externalOf(yields, { target: name });
+  const exported = moduleExports === null ? UNKNOWN : valueOfSymbol(state, moduleExports);
+  return exported.kind === 'external' || exported.kind === 'class' ? exported : externalOf(yields, { target: name });
 }
 
 function indexOf({ program, catalog }: InterpreterState): Index {

@@ -17,8 +17,8 @@ export function runLoaded(
   args: readonly Value[],
 ): void {
   for (const file of filesAt(state, frame.file, path)) {
-    const whole = state.program.exportOf(file, '*default') ?? state.program.exportOf(file, 'default');
-    for (const value of alternatives(valueOfSymbol(state, whole))) {
+    const defaultExport = state.program.exportOf(file, '*default') ?? state.program.exportOf(file, 'default');
+    for (const value of alternatives(valueOfSymbol(state, defaultExport))) {
       if (value.kind !== 'function') continue;
       state.called.add(functionKey(value.file, value.id));
       summarizeFunction(state, {
@@ -62,12 +62,12 @@ export function specifiersLike({ program }: InterpreterState, from: string, text
   if (!text.startsWith('.') || text.indexOf('${}') < text.lastIndexOf('/') || name === '${}') return [];
   const [before, after] = name.split('${}') as [string, string | undefined];
   const isLike = (file: string): boolean => {
-    const own = posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '');
+    const stem = posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '');
     return (
       posix.dirname(file) === folder &&
-      own.length > before.length + (after ?? '').length &&
-      own.startsWith(before) &&
-      own.endsWith(after ?? '')
+      stem.length > before.length + (after ?? '').length &&
+      stem.startsWith(before) &&
+      stem.endsWith(after ?? '')
     );
   };
   const found = [...program.files.keys()].filter((file) => file !== from && isLike(file));
@@ -85,17 +85,19 @@ export function withSimilarModules(
     return module !== null && 'file' in module ? module.file : null;
   };
   const namesOf = (file: string): readonly string[] => program.facts(file).exports.map(({ name }) => name);
-  const placeOf = (file: string): string =>
+  const parentFolder = (file: string): string =>
     /\/index\.[cm]?[jt]sx?$/.test(file) ? posix.dirname(posix.dirname(file)) : posix.dirname(file);
-  const told = specifiers.flatMap((specifier) => fileOf(specifier) ?? []);
+  const matched = specifiers.flatMap((specifier) => fileOf(specifier) ?? []);
   const alike = [...program.files.keys()].filter(
     (file) =>
       file !== from &&
-      !told.includes(file) &&
-      told.some((known) => {
+      !matched.includes(file) &&
+      matched.some((known) => {
         const names = namesOf(known);
         return (
-          placeOf(file) === placeOf(known) && names.length > 0 && names.every((name) => namesOf(file).includes(name))
+          parentFolder(file) === parentFolder(known) &&
+          names.length > 0 &&
+          names.every((name) => namesOf(file).includes(name))
         );
       }),
   );
@@ -104,10 +106,10 @@ export function withSimilarModules(
 
 /** Picks from a union of modules the one with this file name: `services.orders` is `services/orders.js`. */
 export function moduleNamed(value: Value, name: string): Value {
-  const isCalled = (file: string): boolean =>
+  const hasName = (file: string): boolean =>
     posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '') === name ||
     (/\/index\.[cm]?[jt]sx?$/.test(file) && posix.basename(posix.dirname(file)) === name);
-  return alternatives(value).find((each) => each.kind === 'namespace' && isCalled(each.file)) ?? value;
+  return alternatives(value).find((each) => each.kind === 'namespace' && hasName(each.file)) ?? value;
 }
 
 /** Returns the files that a dynamic path may refer to: those in its folder, and the index files of direct subfolders. */
@@ -125,15 +127,15 @@ function filesAt({ program }: InterpreterState, from: string, path: Expression |
 /** Returns the folder of `path.join(__dirname, 'models', file)`, `__dirname + '/' + file` or `` `./models/${file}` ``; null if unknown. */
 function folderOf(here: string, e: Expression): string | null {
   if (e.kind === 'call' && e.callee.kind === 'member' && (e.callee.name === 'join' || e.callee.name === 'resolve'))
-    return joined(here, e.args);
+    return joinFromDirname(here, e.args);
   if (e.kind !== 'template') return null;
   const [first] = e.parts;
-  if (first?.kind === 'name') return joined(here, e.parts);
+  if (first?.kind === 'name') return joinFromDirname(here, e.parts);
   return e.text.startsWith('.') ? posix.join(here, posix.dirname(e.text)) : null;
 }
 
 /** Joins the parts between a leading `__dirname` and the file name onto `here`. Null unless they are all string literals. */
-function joined(here: string, [first, ...rest]: readonly Expression[]): string | null {
+function joinFromDirname(here: string, [first, ...rest]: readonly Expression[]): string | null {
   if (first?.kind !== 'name' || first.name !== '__dirname') return null;
   const folders = rest.slice(0, -1).map((part) => (part.kind === 'string' ? part.value : null));
   return folders.includes(null) ? null : posix.join(here, ...folders.map((part) => part ?? '')).replace(/\/$/, '');

@@ -9,7 +9,7 @@ import { moduleFrame } from './modules.js';
 import type { InterpreterState } from './state.js';
 
 /** Sets a property on a closure: `guard.later = later`. */
-export function hang({ id, scope }: FunctionValue, name: string, value: Value): void {
+export function setFunctionProperty({ id, scope }: FunctionValue, name: string, value: Value): void {
   scope?.names.set(keyOn(id, name), value);
 }
 
@@ -20,8 +20,8 @@ function keyOn(id: number, name: string): string {
 
 /** Reads a property of a closure or of a top-level function: `create` in `function Order() {}; Order.create = …`. */
 export function readFunctionProperty(state: InterpreterState, { file, id, scope }: FunctionValue, name: string): Value {
-  const own = scope?.names.get(keyOn(id, name));
-  if (own !== undefined) return own;
+  const ofClosure = scope?.names.get(keyOn(id, name));
+  if (ofClosure !== undefined) return ofClosure;
   const facts = state.program.facts(file);
   const owner = nameOfFunction(facts, id);
   if (owner === null) return UNKNOWN;
@@ -44,18 +44,18 @@ export function readFunctionProperty(state: InterpreterState, { file, id, scope 
   return value;
 }
 
-const named = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
+const functionNames = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
 
 /** Returns the name of a top-level function, or of the variable that holds it; null for other functions. */
 function nameOfFunction(facts: FileFacts, id: number): string | null {
-  const names = getOrMake(named, facts, () => {
+  const names = getOrMake(functionNames, facts, () => {
     const held = facts.top.flatMap((step) =>
       step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function'
         ? [[step.value.id, step.binding.name] as const]
         : [],
     );
-    const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: own }]) =>
-      kind === 'function' ? [[own, name] as const] : [],
+    const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: functionId }]) =>
+      kind === 'function' ? [[functionId, name] as const] : [],
     );
     return new Map([...held, ...declared]);
   });

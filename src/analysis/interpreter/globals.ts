@@ -16,11 +16,11 @@ interface Site {
   readonly at: FunctionFact | Step;
 }
 
-const OBJECTS: ReadonlySet<string> = new Set(['global', 'globalThis']);
+const GLOBAL_OBJECTS: ReadonlySet<string> = new Set(['global', 'globalThis']);
 
 /** Returns `bus` for `global.bus` or `globalThis.bus`; null for other expressions. */
 export function globalName(e: Expression): string | null {
-  return e.kind === 'member' && e.object.kind === 'name' && OBJECTS.has(e.object.name) ? e.name : null;
+  return e.kind === 'member' && e.object.kind === 'name' && GLOBAL_OBJECTS.has(e.object.name) ? e.name : null;
 }
 
 /** Returns the key of a global in `state.assigned`. */
@@ -30,7 +30,7 @@ export function globalKey(name: string): string {
 
 /** Returns the value assigned to a global, by `global.bus = …` or by an assignment to an undeclared variable. */
 export function globalValue(state: InterpreterState, file: string, name: string): Value {
-  const own = `${file}#${name}`;
+  const moduleKey = `${file}#${name}`;
   const facts = state.program.facts(file);
   const [steps, assigners] = [assignersAtTop(facts, name), assignersOf(facts, name)];
   const sites: readonly Site[] =
@@ -39,25 +39,25 @@ export function globalValue(state: InterpreterState, file: string, name: string)
       : (indexOf(state.program).get(name) ?? []);
   if (sites.length === 0) return UNKNOWN;
   // Marks the sites as run. The key differs from that of a module variable of the same name: `const prisma = global.prisma || …`.
-  const looked = `${globalKey(name)}@${file}`;
-  if (!state.variables.has(looked)) {
-    state.variables.set(looked, UNKNOWN); // a cycle ends here
-    for (const site of sites) run(state, site);
+  const visitedKey = `${globalKey(name)}@${file}`;
+  if (!state.variables.has(visitedKey)) {
+    state.variables.set(visitedKey, UNKNOWN); // a cycle ends here
+    for (const site of sites) runSite(state, site);
   }
-  const value = state.assigned.get(own) ?? state.assigned.get(globalKey(name)) ?? UNKNOWN;
-  if (alternatives(value).some(({ kind }) => kind === 'object')) fill(state, name);
+  const value = state.assigned.get(moduleKey) ?? state.assigned.get(globalKey(name)) ?? UNKNOWN;
+  if (alternatives(value).some(({ kind }) => kind === 'object')) runMemberAssignments(state, name);
   return value;
 }
 
 /** Runs, once, the code in any file that assigns members of a global object: `APP.events = new EventEmitter()`. */
-function fill(state: InterpreterState, name: string): void {
+function runMemberAssignments(state: InterpreterState, name: string): void {
   const filled = `${globalKey(name)}.`;
   if (state.variables.has(filled)) return;
   state.variables.set(filled, UNKNOWN); // a cycle ends here
-  for (const site of indexOf(state.program).get(`${name}.`) ?? []) run(state, site);
+  for (const site of indexOf(state.program).get(`${name}.`) ?? []) runSite(state, site);
 }
 
-function run(state: InterpreterState, { file, at }: Site): void {
+function runSite(state: InterpreterState, { file, at }: Site): void {
   if (!('parameters' in at)) runSteps(state, moduleFrame(state, file), [at]);
   else
     summarizeFunction(state, {
@@ -77,7 +77,7 @@ function makeIndex(program: Program): Map<string, Site[]> {
     (site: Site) =>
     (e: Expression): void => {
       if (e.kind !== 'assign') return;
-      const name = globalName(e.target) ?? filledGlobal(program, site.file, e.target);
+      const name = globalName(e.target) ?? memberIndexKey(program, site.file, e.target);
       const sites = name === null ? [] : (index.get(name) ?? []);
       if (name !== null && sites.at(-1) !== site) index.set(name, [...sites, site]);
     };
@@ -89,7 +89,7 @@ function makeIndex(program: Program): Map<string, Site[]> {
 }
 
 /** Returns the index key `APP.` for the target `global.APP.events`, or for `APP.events` if the file declares no `APP`. Else null. */
-function filledGlobal(program: Program, file: string, target: Expression): string | null {
+function memberIndexKey(program: Program, file: string, target: Expression): string | null {
   if (target.kind !== 'member') return null;
   const { object } = target;
   const name =

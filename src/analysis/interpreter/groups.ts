@@ -14,7 +14,7 @@ import { asObject } from './whole-modules.js';
 /** Groups of functions that a host gathers from its plug-ins: `install(plugIn) { merge(this.context.commands, plugIn.commands); }`. */
 export interface Groups {
   /** Maps a group's name to the function that merges it, and the property of its first parameter that is merged. */
-  readonly gathered: Map<string, { readonly by: string; readonly property: string }>;
+  readonly mergers: Map<string, { readonly by: string; readonly property: string }>;
   /** Calls whose first argument is an object literal, by callee name. */
   readonly calls: Map<string, { readonly file: string; readonly given: Extract<Expression, { kind: 'object' }> }[]>;
   /** Memoized functions of each group. Null: several plug-ins define that name. */
@@ -26,7 +26,7 @@ const BUDGET = 1_000;
 
 /** Returns an empty index. */
 export function noGroups(): Groups {
-  return { gathered: new Map(), calls: new Map(), members: new Map() };
+  return { mergers: new Map(), calls: new Map(), members: new Map() };
 }
 
 /** Indexes a call that may register a plug-in, `install({ … })`, or that merges a group, `merge(context.commands, plugIn.commands)`. */
@@ -51,7 +51,7 @@ export function noteGroupCall(
   const home = functionAround(state, file, call);
   const parameter = home?.parameters[0]?.binding;
   if (home?.name != null && parameter?.kind === 'name' && parameter.name === second.object.name)
-    groups.gathered.set(first.name, { by: home.name, property: second.name });
+    groups.mergers.set(first.name, { by: home.name, property: second.name });
 }
 
 /** Calls the plug-in function that a call refers to, as a guess, and returns its result. Null if there is no such function. */
@@ -78,15 +78,13 @@ export function callInGroup(
 function findInGroup(state: InterpreterState, groups: Groups, { callee }: CallFact): FunctionValue | null {
   if (callee.kind !== 'member') return null;
   const group = nameOf(callee.object) ?? '';
-  const gathered = groups.gathered.get(group);
-  if (gathered === undefined) return null;
+  const merger = groups.mergers.get(group);
+  if (merger === undefined) return null;
   if (!groups.members.has(group)) {
     const members = new Map<string, FunctionValue | null>();
     groups.members.set(group, members); // a cycle ends here
-    const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) =>
-      given.properties.flatMap(({ name, value }) =>
-        name === gathered.property ? functionsOf(state, file, value) : [],
-      ),
+    const all = (groups.calls.get(merger.by) ?? []).flatMap(({ file, given }) =>
+      given.properties.flatMap(({ name, value }) => (name === merger.property ? functionsOf(state, file, value) : [])),
     );
     for (const [name, fn] of all) members.set(name, members.has(name) ? null : fn);
   }

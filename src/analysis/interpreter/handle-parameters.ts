@@ -63,9 +63,9 @@ export function handleParameterOf(
 }
 
 /** Whether a write and a stored event are known to get their transactions from different parameters of the entry. */
-export function useDifferentHandleParameters({ write, publish }: Pair): boolean {
+export function haveDifferentHandleParameters({ write, publish }: Pair): boolean {
   return (
-    differ(declaredAs(write.effect.transaction), declaredAs(publish.effect.joins)) ||
+    differ(parameterNameOf(write.effect.transaction), parameterNameOf(publish.effect.joins)) ||
     differ(parameterOfEntry(write), parameterOfEntry(publish))
   );
 }
@@ -74,7 +74,7 @@ function differ<T>(one: T | undefined, other: T | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other;
 }
 
-function declaredAs(ref: TransactionRef | undefined): string | undefined {
+function parameterNameOf(ref: TransactionRef | undefined): string | undefined {
   return ref?.kind === 'runner' ? ref.transaction.parameter : undefined;
 }
 

@@ -34,19 +34,19 @@ export function setHandleProperty(
   if (key === null) return;
   state.assigned.set(key, value);
   if (value.kind === 'array') listsOnHandles.add(value);
-  state.kept.changes += 1;
+  state.asyncContext.changes += 1;
 }
 
 /** Returns the property's last assigned value. It differs for each transaction, so `kept.changes` is raised to prevent memoization. */
 export function findHandleProperty(state: InterpreterState, handle: ExternalValue, name: string): Value | undefined {
   const key = keyOf(handle, name);
   const value = key === null ? undefined : state.assigned.get(key);
-  if (value !== undefined) state.kept.changes += 1;
+  if (value !== undefined) state.asyncContext.changes += 1;
   return value;
 }
 
 /** Returns the items that are added to a list, with callbacks marked if the list is a property of a handle. */
-export function asItemsOf(list: Value, items: readonly Value[]): readonly Value[] {
+export function markHandleCallbacks(list: Value, items: readonly Value[]): readonly Value[] {
   if (!listsOnHandles.has(list)) return items;
   return items.map((item) => (item.kind === 'function' ? { ...item, isOnHandle: true } : item));
 }

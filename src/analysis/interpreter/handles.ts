@@ -9,13 +9,13 @@ import type { InterpreterState } from './state.js';
 export function resolveTransactionField(state: InterpreterState, field: string, declared: Value): Value {
   if (declared.kind !== 'external' || (declared.transaction.kind !== 'none' && !isOnlyDeclared(declared)))
     return declared;
-  const isMeant = (value: Value): boolean =>
+  const isMatchingHandle = (value: Value): boolean =>
     value.kind === 'external' &&
     !isOnlyDeclared(value) &&
     (declared.transaction.kind === 'none'
       ? value.transaction.kind === 'runner' && value.type === declared.type
       : value.transaction.kind !== 'none');
-  const handles = alternatives(state.assigned.get(field) ?? UNKNOWN).filter(isMeant);
+  const handles = alternatives(state.assigned.get(field) ?? UNKNOWN).filter(isMatchingHandle);
   return handles.length === 0 ? declared : union(...handles);
 }
 

@@ -21,10 +21,11 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
   const external =
     object.kind === 'instance' ? externalBase(state, object.ref) : object.kind === 'external' ? object : null;
   // `prisma[name]`: a library object whose members, whatever their names, are tables of one type.
-  const any = external === null ? undefined : state.catalog.type(`${external.module}:${external.type}`)?.anyMember;
-  if (external !== null && any !== undefined && 'transaction' in object)
+  const memberType =
+    external === null ? undefined : state.catalog.type(`${external.module}:${external.type}`)?.anyMember;
+  if (external !== null && memberType !== undefined && 'transaction' in object)
     return {
-      ...externalOf(any),
+      ...externalOf(memberType),
       transaction: object.transaction,
       isUncertain: external.isUncertain,
       target: index.kind === 'string' ? index.value : null,

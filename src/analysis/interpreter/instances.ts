@@ -1,6 +1,6 @@
 import { MOST_ALTERNATIVES, union, type InstanceValue, type Value } from '../domain/values.js';
 import { symbolKey, type ClassRef, type Symbol } from '../symbols/program.js';
-import { isMade } from './allocation-sites.js';
+import { isInstantiated } from './allocation-sites.js';
 import type { InterpreterState } from './state.js';
 
 /** Returns the instances that a class or interface type may hold: the class itself if it is concrete, else its implementations. */
@@ -15,14 +15,14 @@ export function instancesOf(state: InterpreterState, symbol: Symbol): Value {
 
 function findInstances(state: InterpreterState, symbol: Symbol): Value {
   const all = state.program.concreteClasses(symbol);
-  const own = symbol.kind === 'class' ? all.filter((ref) => ref.file === symbol.file && ref.id === symbol.id) : [];
-  const [self] = own;
-  const chosen = self !== undefined && !isAbstractInEffect(state, self) ? own : all;
+  const exact = symbol.kind === 'class' ? all.filter((ref) => ref.file === symbol.file && ref.id === symbol.id) : [];
+  const [exactClass] = exact;
+  const chosen = exactClass !== undefined && !isAbstractInEffect(state, exactClass) ? exact : all;
   const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
   // An undecorated class may also stand for its subclasses. For a decorated one, a DI container injects exactly that class.
   const others =
-    chosen === own && self !== undefined && state.program.classFact(self).decorators.length === 0
-      ? all.filter((ref) => ref !== self)
+    chosen === exact && exactClass !== undefined && state.program.classFact(exactClass).decorators.length === 0
+      ? all.filter((ref) => ref !== exactClass)
       : chosen.slice(MOST_ALTERNATIVES);
   if (others.length > 0) leftOut.set(instances[0] as Value, others);
   return union(...instances);
@@ -42,7 +42,7 @@ function isAbstractInEffect({ program }: InterpreterState, ref: ClassRef): boole
   return (
     decorators.length === 0 &&
     methods.some(({ id }) => program.functionFact(ref.file, id).body.every(({ kind }) => kind === 'throw')) &&
-    !isMade(program, ref)
+    !isInstantiated(program, ref)
   );
 }
 

@@ -21,28 +21,30 @@ const ERRORS = /^(?:catchError|error|retryWhen)$/;
 /** True if an interceptor uses the handler's result: `map((order) => …)`, `const order = await lastValueFrom(next.handle())`. */
 export function takesResult({ program }: InterpreterState, { file, id }: FunctionValue, next: string): boolean {
   const { functions } = program.facts(file);
-  const inside = functions.filter((fact) => isIn(functions, fact, id));
-  const ofErrors = new Set<number>();
+  const inside = functions.filter((fact) => isNestedIn(functions, fact, id));
+  const errorCallbacks = new Set<number>();
   let isWaitedFor = false;
   for (const { body } of inside) {
     visitSteps(body, (e) => {
       if (e.kind === 'call' && e.callee.kind === 'name' && ERRORS.test(e.callee.name))
-        for (const arg of e.args) if (arg.kind === 'function') ofErrors.add(arg.id);
+        for (const arg of e.args) if (arg.kind === 'function') errorCallbacks.add(arg.id);
       if (e.kind === 'object')
         for (const { name, value } of e.properties)
-          if (name !== null && ERRORS.test(name) && value.kind === 'function') ofErrors.add(value.id);
+          if (name !== null && ERRORS.test(name) && value.kind === 'function') errorCallbacks.add(value.id);
       if (e.kind === 'await')
         visitExpression(e.of, (part) => {
           isWaitedFor ||= part.kind === 'member' && part.name === next;
         });
     });
   }
-  return isWaitedFor || inside.some((fact) => fact.id !== id && fact.parameters.length > 0 && !ofErrors.has(fact.id));
+  return (
+    isWaitedFor || inside.some((fact) => fact.id !== id && fact.parameters.length > 0 && !errorCallbacks.has(fact.id))
+  );
 }
 
 /** True if `fact` is the function `id` or is nested in it. */
-function isIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number): boolean {
-  return fact.id === id || (fact.parent !== null && isIn(functions, functions[fact.parent] as FunctionFact, id));
+function isNestedIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number): boolean {
+  return fact.id === id || (fact.parent !== null && isNestedIn(functions, functions[fact.parent] as FunctionFact, id));
 }
 
 /** Returns a handler's interceptors, innermost first: the method's, the class's, then the global ones. */
@@ -50,7 +52,7 @@ export function interceptorsOf(state: InterpreterState, file: string, fact: Func
   if (state.catalog.interceptors.length === 0) return [];
   const ofClass = fact.classId === null ? [] : state.program.classFact({ file, id: fact.classId }).decorators;
   const named = [fact.decorators, ofClass].flatMap((decorators) =>
-    decorators.flatMap((decorator) => namedBy(state, file, decorator)).toReversed(),
+    decorators.flatMap((decorator) => interceptorsListedBy(state, file, decorator)).toReversed(),
   );
   return isHandler(state, file, fact)
     ? [
@@ -72,7 +74,7 @@ function isHandler(state: InterpreterState, file: string, { decorators }: Functi
 }
 
 /** Returns the interceptors that one decorator lists. */
-function namedBy(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Interceptor[] {
+function interceptorsListedBy(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Interceptor[] {
   return decoratorsIn(state, file, decorator).flatMap(({ name, args }) => {
     const matcher = state.catalog.interceptor(name);
     return matcher === undefined ? [] : args.flatMap(alternatives).flatMap((value) => methodIn(state, value, matcher));

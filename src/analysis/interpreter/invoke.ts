@@ -6,22 +6,26 @@ import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../dom
 import { HOOK_RUNNER } from '../heuristics/control-flow.js';
 import { functionKey, spanOf } from '../symbols/keys.js';
 import { alignCallback, alignNames, callsBack } from './argument-lists.js';
-import { leftOver, runCallbacks } from './callbacks.js';
+import { findSurplusCallback, runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
 import { findCompletion, findLostCompletion, functionsBehind } from './completions.js';
 import { isCaught, passedParameter } from './definitions.js';
-import { askedResult, namedResult } from './generics.js';
+import { resultFromTypeArgument, resultFromKey } from './generics.js';
 import { callModel } from './model.js';
 import { optionsOf } from './options.js';
 import { untilResolved } from './promises.js';
-import { isIdle, pushCall, pushChange, pushIdleCall, soleChangeIn } from './push-calls.js';
+import { hasNoEffects, pushCall, pushChange, pushEffectFreeCall, soleChangeIn } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
 /** Wraps a function's effects in the transaction that it is bound to, if any. */
-function bodyOf(state: InterpreterState, { within }: FunctionValue, body: readonly Node[]): readonly Node[] {
+function withBoundTransaction(
+  state: InterpreterState,
+  { within }: FunctionValue,
+  body: readonly Node[],
+): readonly Node[] {
   if (within === undefined || body.length === 0) return body;
   const { file, start } = within.site.span;
   return [{ kind: 'scope', transaction: within, ambient: 'all', body, line: lineAt(state, file, start) }];
@@ -41,14 +45,14 @@ export function invoke(
   state: InterpreterState,
   frame: Frame,
   fn: FunctionValue,
-  written: Call,
+  original: Call,
   isGuess: boolean,
   among?: CallNode['among'],
 ): { value: Value; ref: FunctionRef } {
   const fact = state.program.functionFact(fn.file, fn.id);
   const ref = functionRef(state, fn.file, fact);
-  const args = alignNames(written, fact) ?? alignCallback(written, fact);
-  const call = args === written.args ? written : { ...written, args };
+  const args = alignNames(original, fact) ?? alignCallback(original, fact);
+  const call = args === original.args ? original : { ...original, args };
   // A middleware's `next(error)` does not run the next handler.
   if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
   if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));
@@ -70,9 +74,9 @@ export function invoke(
   frame.reads ||= summary.reads;
   const writes = hasKind(kindsOfCall(summary.nodes), 'write');
   // Two kinds of callback are run after the call: one beyond the callee's parameters, and one that it was never seen to call.
-  const extra = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
-  const lost = extra !== null || isOwnBus ? null : findLostCompletion(state, call);
-  const callback = extra ?? lost;
+  const surplusCallback = findSurplusCallback({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
+  const uncalledCallback = surplusCallback !== null || isOwnBus ? null : findLostCompletion(state, call);
+  const callback = surplusCallback ?? uncalledCallback;
   if (!isOwnBus && findCompletion(state, call) !== null) {
     // A write may precede the error-first callback on a path that was not followed, or that ends at a recursive call.
     if (!writes) pushLeftOut(frame, call, functionsBehind(state, fn, call));
@@ -82,10 +86,14 @@ export function invoke(
   const hasCallback = callsBack(fact, call.args);
   // `promisify` passes the callback, and its promise settles when that is called.
   const isPromisified = hasCallback && call.fact.waited && givenTo(fn, call.args).length < fact.parameters.length;
-  const body = bodyOf(state, fn, isPromisified || lost !== null ? untilResolved(summary.nodes) : summary.nodes);
+  const body = withBoundTransaction(
+    state,
+    fn,
+    isPromisified || uncalledCallback !== null ? untilResolved(summary.nodes) : summary.nodes,
+  );
   // No call node is needed for a callee that has no effects, or only changes entities in memory.
   const change = soleChangeIn(body);
-  if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
+  if (hasNoEffects(body)) pushEffectFreeCall(frame, body, fact.isAsync && awaited);
   else if (change !== null) pushChange(frame, call.fact, { body, change });
   else {
     const span = spanOf(frame.file, call.fact);
@@ -127,14 +135,14 @@ export function invoke(
   if (isOwnBus && writes && call.fact.waited && HOOK_RUNNER.test(`${ref.name} ${dotted(call.fact.callee) ?? ''}`))
     pushDoubt(frame, call, 'write', ref.name);
   if (callback !== null) runCallbacks(state, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);
-  const value = askedResult(
+  const value = resultFromTypeArgument(
     state,
     summary.value,
     { file: frame.file, typeArgs: call.fact.typeArgs },
     { file: fn.file, returns: fact.returns },
   );
   return {
-    value: value.kind === 'unknown' ? orElse(namedResult(state, fn, fact, givenTo(fn, call.args)), value) : value,
+    value: value.kind === 'unknown' ? orElse(resultFromKey(state, fn, fact, givenTo(fn, call.args)), value) : value,
     ref,
   };
 }

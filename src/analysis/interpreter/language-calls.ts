@@ -4,7 +4,7 @@ import { union, UNKNOWN, type Value } from '../domain/values.js';
 import type { Call } from './calls.js';
 
 /** True if the receiver is the built-in with this name, such as `Promise`. */
-export function isOf({ receiver }: Call, name: string): boolean {
+export function hasReceiver({ receiver }: Call, name: string): boolean {
   return receiver?.kind === 'name' && receiver.name === name;
 }
 
@@ -16,7 +16,7 @@ const TIMERS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** Returns the arguments that a timer passes to its callback. */
-export function givenByTimer(call: Call): readonly Value[] {
+export function timerArguments(call: Call): readonly Value[] {
   const start = TIMERS.get(nameOf(call));
   return start === undefined ? [] : call.args.slice(start);
 }
@@ -36,7 +36,7 @@ function nameOf({ method, fact: { callee } }: Call): string {
 }
 
 /** Placeholder arguments for spreading an unknown list. */
-const ANYTHING: readonly Value[] = [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN];
+const UNKNOWN_ARGUMENTS: readonly Value[] = [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN];
 
 /** Expands spread arguments into their items: `place(order, ...rest)`. The spread expression is repeated, so positions still match. */
 export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'fact' | 'args'> {
@@ -46,7 +46,7 @@ export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'f
       ? [arg]
       : arg.kind === 'array' && !(arg.items.length === 1 && arg.items[0]?.kind === 'unknown')
         ? arg.items
-        : ANYTHING;
+        : UNKNOWN_ARGUMENTS;
   return {
     args: args.flatMap(itemsAt),
     fact: { ...fact, args: fact.args.flatMap((arg, index) => itemsAt(args[index] ?? UNKNOWN, index).map(() => arg)) },

@@ -22,20 +22,20 @@ export interface Place {
 export function withLaterAssignments(state: InterpreterState, value: Value, place: Place): Value {
   const { self } = place;
   const facts = state.program.facts(place.file);
-  const isGiven = assignersOf(facts, place.target).some(
+  const isAssigned = assignersOf(facts, place.target).some(
     ({ classId }) => self.kind !== 'instance' || classId === self.ref.id,
   );
-  if (value.kind === 'function' && isGiven) return either(value, assignedLater(state, place));
+  if (value.kind === 'function' && isAssigned) return either(value, assignedLater(state, place));
   if (!mayBeStatement(value))
-    return (isGiven && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0
+    return (isAssigned && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0
       ? varying(value)
       : value;
   const later = assignedLater(state, place);
-  return isGiven || isTold(later) ? either(value, later) : value;
+  return isAssigned || isTold(later) ? either(value, later) : value;
 }
 
 /** Returns the broker client that a method later assigns in place of an in-process bus, or else the value. */
-export function orBroker(state: InterpreterState, value: Value, place: Place): Value {
+export function preferBroker(state: InterpreterState, value: Value, place: Place): Value {
   const transportOf = (each: Value): string | null => {
     const matcher =
       each.kind === 'external' ? state.catalog.effect(`${each.module}:${each.type}`, 'publish')?.matcher : undefined;
@@ -69,7 +69,7 @@ export function assignedLater(state: InterpreterState, { file, target, key, self
     apart(state.lists, () =>
       summarizeFunction(state, {
         value,
-        args: givenTo(state, self, fact),
+        args: setterArguments(state, self, fact),
         home: functionRef(state, file, fact),
         isEntry: true,
       }),
@@ -79,7 +79,7 @@ export function assignedLater(state: InterpreterState, { file, target, key, self
 }
 
 /** Returns a setter's argument: the value that the constructor assigns to its property. */
-function givenTo(state: InterpreterState, self: Value, fact: FunctionFact): readonly Value[] {
+function setterArguments(state: InterpreterState, self: Value, fact: FunctionFact): readonly Value[] {
   if (self.kind !== 'instance' || !isSetter(fact) || fact.name === null) return [];
   return [constructorField(state, self.ref, fact.name)];
 }

@@ -14,7 +14,7 @@ import type { InterpreterState } from './state.js';
 const MOST_LINKS = 60;
 
 /** The successor of the last object in a chain: a known, falsy value. */
-const NOBODY: Value = { kind: 'string', value: '' };
+const NO_SUCCESSOR: Value = { kind: 'string', value: '' };
 
 const followed = new WeakMap<Program, Set<string>>();
 
@@ -30,13 +30,13 @@ interface Field {
  * Returns `declared` if there is no chain.
  */
 export function linkedValue(state: InterpreterState, { ref, owner, name }: Field, declared: Value): Value {
-  const kinds = alternatives(declared).filter(
+  const implementations = alternatives(declared).filter(
     (value): value is InstanceValue => value.kind === 'instance' && value.isGuess,
   );
   if (
     // In a chain, the field's type has several implementations, and one of them has this field too.
-    kinds.length < 2 ||
-    !kinds.some((kind) => chainOf(state, kind.ref).some((each) => classKey(each) === classKey(owner)))
+    implementations.length < 2 ||
+    !implementations.some((kind) => chainOf(state, kind.ref).some((each) => classKey(each) === classKey(owner)))
   )
     return declared;
   const linkers = assignersOf(state.program.facts(owner.file), `this.${name}`).filter(
@@ -47,8 +47,8 @@ export function linkedValue(state: InterpreterState, { ref, owner, name }: Field
     alternatives(state.assigned.get(`${classKey(of)}.${name}`) ?? UNDEFINED).filter(
       (value) => value.kind === 'instance' && !value.isGuess,
     );
-  if (![ref, ...kinds.map((kind) => kind.ref)].some((each) => next(each).length > 0)) return declared;
-  return next(ref).length === 0 ? NOBODY : union(...next(ref));
+  if (![ref, ...implementations.map((kind) => kind.ref)].some((each) => next(each).length > 0)) return declared;
+  return next(ref).length === 0 ? NO_SUCCESSOR : union(...next(ref));
 }
 
 /** Evaluates the calls of this method name once, to record their field assignments. */

@@ -28,19 +28,21 @@ import { collect, labelled, runSteps } from './steps.js';
 /** Interprets a loop: runs the body once per round (see `roundsOver`), and adds the effects as one `loop` node. */
 export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
   const frame = step.binding === null ? outer : frameOfLoop(outer);
-  const gone = step.over === null ? UNKNOWN : evaluate(state, frame, step.over);
-  if (gone === NOTHING) return; // certainly absent or empty
-  if (step.over !== null) runIterators(state, frame, gone, step.over);
+  const iterable = step.over === null ? UNKNOWN : evaluate(state, frame, step.over);
+  if (iterable === NOTHING) return; // certainly absent or empty
+  if (step.over !== null) runIterators(state, frame, iterable, step.over);
   // `for (const name in methods)`
-  const keys = gone.kind === 'object' && assignsByKey(step.body) ? methodNames(gone) : null;
-  const over = keys ?? itemsOf(gone.kind === 'external' && gone.row !== undefined ? awaitedValue(state, gone) : gone);
+  const keys = iterable.kind === 'object' && assignsByKey(step.body) ? methodNames(iterable) : null;
+  const over =
+    keys ??
+    itemsOf(iterable.kind === 'external' && iterable.row !== undefined ? awaitedValue(state, iterable) : iterable);
   state.model.loop(state, frame, over);
   const body = collect(frame, () => {
     const rounds = roundsOver(over, step.body);
     // In `wrapped[name] = () => methods[name]()`, each closure must capture its own round's name, so each round gets a scope.
-    const isApart = rounds.length > 1 && isPerMethod(rounds, step.body);
+    const needsOwnScope = rounds.length > 1 && isPerMethod(rounds, step.body);
     for (const item of rounds) {
-      const round = isApart ? withOwnScope(frame) : frame;
+      const round = needsOwnScope ? withOwnScope(frame) : frame;
       if (step.binding !== null) bind(state, round, step.binding, item);
       for (const part of step.head) evaluate(state, round, part);
       runSteps(state, round, step.body);
@@ -104,13 +106,10 @@ function isEndless(
 
 /** True for `while (this.running)` if a method such as `stop()` assigns that field. */
 function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition: Expression): boolean {
-  const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
-  if (asked?.kind !== 'member' || asked.object.kind !== 'this' || classRef === null) return false;
+  const flag = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
+  if (flag?.kind !== 'member' || flag.object.kind !== 'this' || classRef === null) return false;
   const sets = (e: Expression): boolean =>
-    e.kind === 'assign' &&
-    e.target.kind === 'member' &&
-    e.target.object.kind === 'this' &&
-    e.target.name === asked.name;
+    e.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === flag.name;
   return chainOf(state, classRef).some(({ file, id }) =>
     state.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
       let isSet = false;
@@ -124,7 +123,7 @@ function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition:
 }
 
 /** Maximum length of a list of functions or instances that is unrolled. */
-const MOST_STEPS = 8;
+const MOST_UNROLLED = 8;
 
 /** Returns the values to run the body with. Short lists of functions or instances are unrolled, as are module, event and method names; others are merged. */
 export function roundsOver(over: Value, body: readonly Step[]): readonly Value[] {
@@ -133,11 +132,11 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
   if (all.length > 1 && all.length <= MOST_ITEMS && (listensByName(body) || isPerMethod(all, body))) return all;
   const items = all.filter(({ kind }) => kind !== 'unknown'); // drop items that the project does not supply
-  const isList =
+  const isUnrolled =
     items.length > 1 &&
-    items.length <= MOST_STEPS &&
+    items.length <= MOST_UNROLLED &&
     items.every(({ kind }) => kind === 'instance' || kind === 'function');
-  if (isList) return items;
+  if (isUnrolled) return items;
   // More handlers than one union can hold are split over several rounds: `for (const { queue, handle } of workers) …`.
   const isCallable =
     items.length > MOST_ALTERNATIVES &&
@@ -166,8 +165,8 @@ const assignsByKey = oncePerObject((body: readonly Step[]) =>
 );
 
 /** Returns a memoized test of whether a body contains a matching call. */
-function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
-  return oncePerObject((body: readonly Step[]) => expressionsBelow(body).some((e) => e.kind === 'call' && isMeant(e)));
+function calling(matches: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
+  return oncePerObject((body: readonly Step[]) => expressionsBelow(body).some((e) => e.kind === 'call' && matches(e)));
 }
 
 /** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */
@@ -188,11 +187,11 @@ const listensByName = calling(
 export function rowsOf(value: Value): string | null {
   const items = value.kind === 'array' ? value.items.flatMap(alternatives) : [];
   const row = items.find((item) => item.kind === 'external' && item.type === 'Row');
-  return row?.kind === 'external' ? row.target : (items.map(madeOfRow).find((target) => target !== null) ?? null);
+  return row?.kind === 'external' ? row.target : (items.map(sourceTableOf).find((target) => target !== null) ?? null);
 }
 
 /** Returns the table that an object's column values come from, if there is exactly one. */
-function madeOfRow(item: Value): string | null {
+function sourceTableOf(item: Value): string | null {
   const fields = item.kind === 'object' ? [...item.fields.values()].flatMap(alternatives) : [];
   const [table = null, other] = new Set(
     fields.flatMap((field) => (field.kind === 'unknown' && field.column !== undefined ? [field.column] : [])),

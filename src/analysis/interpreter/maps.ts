@@ -25,7 +25,7 @@ export function mapOf(values: readonly Value[]): MapValue {
 }
 
 /** Returns the union of all values that a map may hold. It is marked as `varying`, since the map may hold others too. */
-export function held(map: MapValue): Value {
+export function anyValueIn(map: MapValue): Value {
   return varying(orElse(union(...valuesIn(map)), OF_THE_LANGUAGE));
 }
 
@@ -39,10 +39,10 @@ export function callMap(
   map: MapValue,
   { method, args: [key = UNKNOWN, value = UNKNOWN] }: Pick<Call, 'method' | 'args'>,
 ): Value | null {
-  const name = nameOf(key);
+  const name = keyIdentity(key);
   switch (method) {
     case 'get':
-      return name === null ? held(map) : heldUnder(map, name);
+      return name === null ? anyValueIn(map) : valueUnder(map, name);
     case 'set':
       handOver(state, [value]); // a stored closure escapes: it may be called at any time
       put(map, name, value);
@@ -55,7 +55,7 @@ export function callMap(
 }
 
 /** Returns the identity of a key that is a constant string or a class, or else null. */
-function nameOf(key: Value): string | null {
+function keyIdentity(key: Value): string | null {
   if (key.kind === 'class') return classKey(key.ref);
   return key.kind === 'string' && key.varies !== true ? `'${key.value}'` : null;
 }
@@ -64,10 +64,10 @@ function nameOf(key: Value): string | null {
  * Returns the values stored under this key or an unknown one, or else the declared value type. In a map of arrays, the first read
  * of a key stores an empty array, so that `map.get(name).push(listener)` adds to that key only.
  */
-function heldUnder(map: MapValue, name: string): Value {
-  const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
-  if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
-  const found = [...own, ...map.values];
+function valueUnder(map: MapValue, name: string): Value {
+  const underKey = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
+  if (underKey.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, underKey);
+  const found = [...underKey, ...map.values];
   const declared = found.some(isInformative)
     ? []
     : map.declared.map((value) => (value.kind === 'array' ? { ...value, items: [...value.items] } : value));
@@ -85,9 +85,9 @@ function isInformative(value: Value): boolean {
 /** Stores the tracked alternatives of a value; `name` is null for an unknown key. Only the first `MOST_ITEMS` keys are kept apart. */
 function put(map: MapValue, name: string | null, value: Value): void {
   if (name !== null && (map.keyed.has(name) || map.keyed.size < MOST_ITEMS)) {
-    const own = map.keyed.get(name) ?? [];
-    map.keyed.set(name, own);
-    for (const each of alternatives(value)) if (isTracked(each) || isList(each)) addItem(own, each);
+    const underKey = map.keyed.get(name) ?? [];
+    map.keyed.set(name, underKey);
+    for (const each of alternatives(value)) if (isTracked(each) || isList(each)) addItem(underKey, each);
     return;
   }
   // A value under an unknown key shows up under every key. So skip the arrays and items that a known key already holds.

@@ -24,9 +24,9 @@ import { runAccessor } from './accessors.js';
 import { hasSeveralAllocationSites } from './allocation-sites.js';
 import { handleType } from './ambient-handles.js';
 import { chainOf, externalBase } from './class-hierarchy.js';
-import { anyOf, flattened, merged, picked } from './collections.js';
-import { exportedLater } from './commonjs.js';
-import { completed, constructorField } from './constructor-fields.js';
+import { anyOf, flattened, assignMembers, pickMembers } from './collections.js';
+import { resolveComputedExport } from './commonjs.js';
+import { fillFromArguments, constructorField } from './constructor-fields.js';
 import { evaluate } from './evaluate.js';
 import { extensionOf, orDeclared } from './extensions.js';
 import { moduleNamed } from './folders.js';
@@ -34,12 +34,12 @@ import { readFunctionProperty } from './function-properties.js';
 import { findHandleProperty } from './handle-properties.js';
 import { resolveTransactionField } from './handles.js';
 import { instanceOf } from './instances.js';
-import { assignedLater, orBroker, withLaterAssignments } from './late-assignments.js';
+import { assignedLater, preferBroker, withLaterAssignments } from './late-assignments.js';
 import { linkedValue } from './linked-fields.js';
 import { classOfModel, findModelMethod, withMethods } from './model-methods.js';
 import { injectedInto } from './model.js';
 import { moduleFrame, valueOfSymbol } from './modules.js';
-import { ownConnection } from './own-handles.js';
+import { mergeWithClassField } from './own-handles.js';
 import { asMethod, bound } from './prototypes.js';
 import type { Frame, InterpreterState } from './state.js';
 import { staticMember } from './statics.js';
@@ -48,7 +48,7 @@ import { filledByType } from './typing.js';
 import { foreignHandle, unknownOf } from './unknown-packages.js';
 
 /** Properties in which libraries report the number of rows that a write changed. */
-const COUNTS = new Set([
+const ROW_COUNT_FIELDS = new Set([
   'affected',
   'affectedRows',
   'rowCount',
@@ -75,7 +75,7 @@ export function memberValue(state: InterpreterState, frame: Frame, value: Value,
     }
     case 'namespace': {
       const symbol = state.program.exportOf(value.file, name);
-      return symbol === null ? exportedLater(state, value.file, name) : valueOfSymbol(state, symbol);
+      return symbol === null ? resolveComputedExport(state, value.file, name) : valueOfSymbol(state, symbol);
     }
     case 'function':
       return readFunctionProperty(state, value, name);
@@ -91,7 +91,7 @@ export function memberValue(state: InterpreterState, frame: Frame, value: Value,
     case 'event':
       return memberValue(state, frame, value.of, name);
     case 'written':
-      return COUNTS.has(name) ? value : memberValue(state, frame, value.of, name);
+      return ROW_COUNT_FIELDS.has(name) ? value : memberValue(state, frame, value.of, name);
     case 'enum': {
       const member = state.program
         .facts(value.file)
@@ -121,14 +121,14 @@ function objectMember(
 ): Value {
   // Bluebird's `promisifyAll` adds `saveAsync` beside `save`.
   const field = fields.get(name) ?? fields.get(promisified(name));
-  if (field === undefined) return named(state, fields.get(ANY_FIELD) ?? UNKNOWN, name);
+  if (field === undefined) return modelByKey(state, fields.get(ANY_FIELD) ?? UNKNOWN, name);
   return field.kind === 'function' && state.program.functionFact(field.file, field.id).isAccessor
     ? runAccessor(state, frame, field, [], frame.at)
     : field;
 }
 
 /** Resolves `models.Order` among values stored as `models[key] = …`: the model with that name, or else a model of their common type. */
-function named(state: InterpreterState, value: Value, name: string): Value {
+function modelByKey(state: InterpreterState, value: Value, name: string): Value {
   const all = alternatives(value);
   const own = all.find((each) => each.kind === 'external' && each.target === name);
   if (own !== undefined) return own;
@@ -170,8 +170,8 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
     return isKnown(own) || plugged === undefined ? own : externalOf(plugged);
   }
   if (type === 'database:Row' && value.target !== null) return { kind: 'unknown', column: value.target };
-  const any = shape?.anyMember; // any other member is a model of that name: `prisma.order`
-  if (any === undefined)
+  const modelType = shape?.anyMember; // any other member is a model of that name: `prisma.order`
+  if (modelType === undefined)
     return (
       state.model.unknownMember(state, frame, value, name) ??
       foreignHandle(state, value.module, name) ??
@@ -179,7 +179,7 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
     );
   return modelNamed(
     state,
-    { ...externalOf(any), transaction: value.transaction, isUncertain: value.isUncertain, target: name },
+    { ...externalOf(modelType), transaction: value.transaction, isUncertain: value.isUncertain, target: name },
     name,
   );
 }
@@ -199,11 +199,11 @@ export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: 
   if (yields === 'this') return receiver ?? UNKNOWN;
   if (yields === 'entity') return UNKNOWN;
   if (yields.startsWith('list:')) return { kind: 'array', items: [externalOf(yields.slice('list:'.length), carried)] };
-  if (yields === 'merged') return merged(args);
+  if (yields === 'merged') return assignMembers(args);
   if (yields === 'item') return anyOf(args[0] ?? UNKNOWN);
   if (yields === 'chunks') return { kind: 'array', items: args.slice(0, 1) };
   if (yields === 'flat') return flattened([anyOf(args[0] ?? UNKNOWN)]);
-  if (yields === 'picked') return picked(args);
+  if (yields === 'picked') return pickMembers(args);
   if (yields.startsWith('in:'))
     return {
       kind: 'object',
@@ -283,15 +283,15 @@ function instanceMember(
     heldField(state, value, name) ??
     resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
   const own = value.connections?.get(name);
-  if (own !== undefined) return ownConnection(state, own, field);
+  if (own !== undefined) return mergeWithClassField(state, own, field);
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // the entry may have filled another instance's list
-  if (isKnown(field)) return asMethod(state, withTransaction(ownAmong(field, value), value.transaction), value);
+  if (isKnown(field)) return asMethod(state, withTransaction(narrowToPassed(field, value), value.transaction), value);
   const base = externalBase(state, value.ref);
   return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
 }
 
 /** Narrows a field's possible functions to those passed to this instance's constructor. */
-function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance' }>): Value {
+function narrowToPassed(field: Value, { functions }: Extract<Value, { kind: 'instance' }>): Value {
   const own =
     field.kind === 'union' && functions !== undefined
       ? field.of.filter((each) => each.kind === 'function' && functions.includes(functionKey(each.file, each.id)))
@@ -320,7 +320,7 @@ export function fieldValue(state: InterpreterState, ref: ClassRef, name: string)
       state,
       { ref, owner: cls, name },
       apart(state.lists, () =>
-        orBroker(state, ownField(state, cls, name, ref), {
+        preferBroker(state, declaredField(state, cls, name, ref), {
           file: cls.file,
           target: `this.${name}`,
           key: memberKey(cls, name),
@@ -351,18 +351,18 @@ function isMorePreciseThanType(value: Value): boolean {
     : value.kind === 'array' && value.items.length > 1 && value.items.every(({ kind }) => kind === 'instance');
 }
 
-/** Returns the value that class `ref` itself gives a field, by type, initializer, constructor or method. `heir` is the class of `this`. */
-function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: ClassRef): Value {
+/** Returns the value that class `ref` itself gives a field, by type, initializer, constructor or method. `selfClass` is the class of `this`. */
+function declaredField(state: InterpreterState, ref: ClassRef, name: string, selfClass: ClassRef): Value {
   const cls = state.program.classFact(ref);
   const inFile = (file: string, expression: Expression): Value =>
-    evaluate(state, { ...moduleFrame(state, file), self: instanceOf(heir) }, expression);
+    evaluate(state, { ...moduleFrame(state, file), self: instanceOf(selfClass) }, expression);
   const field = cls.fields.find((candidate) => !candidate.isStatic && candidate.name === name);
   const declared = field === undefined ? UNKNOWN : injectedInto(state, ref.file, field, inFile);
   if (
     declared.kind === 'array' ||
     (declared.kind === 'instance' && hasSeveralAllocationSites(state.program, declared.ref))
   ) {
-    const own = field?.value == null ? constructorField(state, ref, name, heir) : inFile(ref.file, field.value);
+    const own = field?.value == null ? constructorField(state, ref, name, selfClass) : inFile(ref.file, field.value);
     return isMorePreciseThanType(own) ? own : declared;
   }
   // For a function, the initializer is more precise than the declared type.
@@ -371,7 +371,9 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
     declared.kind !== 'maker' &&
     !needsInitializer(state, declared, field?.value ?? null)
   ) {
-    return field?.value == null ? completed(state, declared, () => constructorField(state, ref, name, heir)) : declared;
+    return field?.value == null
+      ? fillFromArguments(state, declared, () => constructorField(state, ref, name, selfClass))
+      : declared;
   }
   const initial =
     field?.value == null ? UNKNOWN : filledByType(state, ref.file, inFile(ref.file, field.value), field.type);
@@ -382,26 +384,26 @@ function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: Cl
       key: memberKey(ref, name),
       self: instanceOf(ref),
     });
-  const given = constructorField(state, ref, name, heir);
+  const fromConstructor = constructorField(state, ref, name, selfClass);
   // `this.data = {}` is a placeholder that start-up code replaces.
-  const isEmpty = given.kind === 'object' && given.fields.size === 0;
-  if (isTold(given) && !isEmpty) return given;
+  const isEmpty = fromConstructor.kind === 'object' && fromConstructor.fields.size === 0;
+  if (isTold(fromConstructor) && !isEmpty) return fromConstructor;
   const later = assignedLater(state, {
     file: ref.file,
     target: `this.${name}`,
     key: memberKey(ref, name),
     self: instanceOf(ref),
   });
-  if (isEmpty) return isTold(later) && later !== given ? union(given, later) : given;
-  return [later, declared, initial, given].find(isKnown) ?? UNKNOWN;
+  if (isEmpty) return isTold(later) && later !== fromConstructor ? union(fromConstructor, later) : fromConstructor;
+  return [later, declared, initial, fromConstructor].find(isKnown) ?? UNKNOWN;
 }
 
 /** True if the initializer may identify what the type does not: which queue, topic, table, router or new in-process bus the field holds. */
-function needsInitializer({ catalog }: InterpreterState, value: Value, given: Expression | null): boolean {
+function needsInitializer({ catalog }: InterpreterState, value: Value, initializer: Expression | null): boolean {
   if (value.kind !== 'external' || value.token !== null) return false;
   const type = `${value.module}:${value.type}`;
   return (
-    (given?.kind === 'new' && catalog.isEmitter(type)) ||
+    (initializer?.kind === 'new' && catalog.isEmitter(type)) ||
     (value.extra === null && catalog.type(type)?.routing !== undefined) ||
     (value.target === null && catalog.isForOne(type))
   );

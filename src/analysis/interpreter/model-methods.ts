@@ -21,19 +21,19 @@ export function modelsOf({ extra }: ExternalValue): readonly string[] {
   return extra === null ? [] : [...(modelsBySchema.get(extra) ?? [])];
 }
 
-/** Returns a model or schema with its shared method table, filled from the schemas among `made`: `model('Order', schema)`. */
+/** Returns a model or schema with its shared method table, filled from the schemas among `schemas`: `model('Order', schema)`. */
 export function withMethods(
   state: InterpreterState,
   value: ExternalValue,
   name: string | null,
-  made: readonly Value[] = [],
+  schemas: readonly Value[] = [],
 ): ExternalValue {
   const type = `${value.module}:${value.type}`;
   if (name === null || state.catalog.type(type)?.collects === undefined) return value; // the type takes no methods
   const key = `${type}#${name}`;
-  const methods = state.added.get(key) ?? new Map<string, Value>();
-  state.added.set(key, methods);
-  for (const given of made) {
+  const methods = state.modelMethods.get(key) ?? new Map<string, Value>();
+  state.modelMethods.set(key, methods);
+  for (const given of schemas) {
     if (given.kind === 'external' && given.module === value.module && given.extra !== null) {
       for (const [method, fn] of given.extra) methods.set(method, fn);
       modelsBySchema.set(given.extra, new Set(modelsBySchema.get(given.extra)).add(name));
@@ -46,22 +46,22 @@ export function withMethods(
 export function extended(
   state: InterpreterState,
   model: ExternalValue,
-  own: readonly (readonly [string, Value])[],
+  literalMethods: readonly (readonly [string, Value])[],
 ): ExternalValue {
   // All references to the model share one method table.
-  const methods = [...state.added.values()].find((each) => each === model.extra) ?? new Map(model.extra ?? []);
-  const made = { ...model, extra: methods };
-  for (const [name, each] of own) {
+  const methods = [...state.modelMethods.values()].find((each) => each === model.extra) ?? new Map(model.extra ?? []);
+  const extendedModel = { ...model, extra: methods };
+  for (const [name, each] of literalMethods) {
     methods.set(name, each);
     if (each.kind !== 'function' || each.scope !== null) continue;
     const { isArrow, classId } = state.program.functionFact(each.file, each.id);
-    if (!isArrow && classId === null) state.owners.set(functionKey(each.file, each.id), made);
+    if (!isArrow && classId === null) state.owners.set(functionKey(each.file, each.id), extendedModel);
   }
-  return made;
+  return extendedModel;
 }
 
 /** Records `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. Returns false for other assignments. */
-export function noteMethod(
+export function noteMethodAssignment(
   state: InterpreterState,
   target: Extract<Expression, { kind: 'member' }>,
   value: Value,
@@ -71,10 +71,10 @@ export function noteMethod(
     return noteMethods(state, valueOf(target.object), { into: target.name, args: [value] });
   if (value.kind !== 'function') return false;
   const direct = valueOf(target.object);
-  if (direct.kind === 'external') return add(state, direct, '', target.name, value);
+  if (direct.kind === 'external') return addMethod(state, direct, '', target.name, value);
   if (target.object.kind !== 'member') return false;
   const owner = valueOf(target.object.object);
-  return owner.kind === 'external' && add(state, owner, target.object.name, target.name, value);
+  return owner.kind === 'external' && addMethod(state, owner, target.object.name, target.name, value);
 }
 
 /** Records `{ rename() {…} }`, or a name and a function, under the owner's property `into`, such as `statics`. False if none was recorded. */
@@ -86,22 +86,22 @@ export function noteMethods(
   if (owner.kind !== 'external') return false;
   const given =
     first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
-  return given.filter(([name, fn]) => fn.kind === 'function' && add(state, owner, into, name, fn)).length > 0;
+  return given.filter(([name, fn]) => fn.kind === 'function' && addMethod(state, owner, into, name, fn)).length > 0;
 }
 
 /** Used as the model name for methods that are added to every model: Prisma's `$allModels`. */
 const EVERY = '*';
 
 /** Records `close` of `prisma.$extends({ model: { order: { close } } })`. `anyMember` is the models' type; `extendsMembers` names the keys. */
-export function noteModelMethods(
-  { added }: InterpreterState,
+export function noteClientExtension(
+  { modelMethods }: InterpreterState,
   { anyMember, extendsMembers }: TypeShape,
   given: Value | undefined,
 ): void {
   const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
   for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
     const methods = getOrMake(
-      added,
+      modelMethods,
       `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`,
       () => new Map<string, Value>(),
     );
@@ -111,13 +111,14 @@ export function noteModelMethods(
 
 /** Returns the method of this name that the project added to a model, if any. */
 export function findModelMethod(
-  { added }: InterpreterState,
+  { modelMethods }: InterpreterState,
   { module, type, target }: ExternalValue,
   name: string,
 ): Value | undefined {
   return target === null
     ? undefined
-    : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
+    : (modelMethods.get(`${module}:${type}#${target}`)?.get(name) ??
+        modelMethods.get(`${module}:${type}#${EVERY}`)?.get(name));
 }
 
 /** True for a model that was only looked up by name and may not exist yet: `mongoose.models.Order || mongoose.model('Order', schema)`. */
@@ -137,7 +138,7 @@ export function noteClass(state: InterpreterState, owner: ExternalValue, given: 
     for (const method of state.program.classFact({ file, id }).methods) {
       const { isAccessor, isStatic } = state.program.functionFact(file, method.id);
       if (!isAccessor)
-        add(state, owner, isStatic ? 'statics' : 'methods', method.name, {
+        addMethod(state, owner, isStatic ? 'statics' : 'methods', method.name, {
           kind: 'function',
           file,
           id: method.id,
@@ -147,19 +148,20 @@ export function noteClass(state: InterpreterState, owner: ExternalValue, given: 
     }
 }
 
-/** Records `owner[through][name] = value`, or `owner[name]` if `through` is `''`. False unless the adapter's `collects` lists `through`. */
-function add(state: InterpreterState, owner: ExternalValue, through: string, name: string, value: Value): boolean {
-  const self = state.catalog.type(`${owner.module}:${owner.type}`)?.collects?.[through]; // the type of `this` in the method
-  const methods = self === undefined ? undefined : [...state.added.values()].find((each) => each === owner.extra);
+/** Records `owner[through][name] = value`, or `owner[name]` if `into` is `''`. False unless the adapter's `collects` lists `into`. */
+function addMethod(state: InterpreterState, owner: ExternalValue, into: string, name: string, value: Value): boolean {
+  const self = state.catalog.type(`${owner.module}:${owner.type}`)?.collects?.[into]; // the type of `this` in the method
+  const methods =
+    self === undefined ? undefined : [...state.modelMethods.values()].find((each) => each === owner.extra);
   if (self === undefined || methods === undefined) return false;
-  const made = externalOf(self, { target: owner.target, extra: methods });
+  const receiver = externalOf(self, { target: owner.target, extra: methods });
   // A class method that is copied to a schema has the model as its receiver.
   const method =
     value.kind === 'function' &&
     value.self.kind === 'unknown' &&
     state.program.functionFact(value.file, value.id).classId !== null
-      ? { ...value, self: made }
-      : asMethod(state, value, made);
+      ? { ...value, self: receiver }
+      : asMethod(state, value, receiver);
   methods.set(name, method);
   if (method.kind === 'function' && method.scope === null)
     state.owners.set(functionKey(method.file, method.id), method.self);
@@ -169,11 +171,11 @@ function add(state: InterpreterState, owner: ExternalValue, through: string, nam
 
 /** Returns the project's class for a model that an ORM looks up by name, `sequelize.models.order`. It may have its own methods. */
 export function classOfModel(state: InterpreterState, type: string, name: string): ClassRef | null {
-  const called = [name, name.replace(/^./, (first) => first.toUpperCase())].flatMap((each) =>
+  const candidates = [name, name.replace(/^./, (first) => first.toUpperCase())].flatMap((each) =>
     state.program.classesNamed(each),
   );
   return (
-    called.find((ref) => {
+    candidates.find((ref) => {
       const base = externalBase(state, ref);
       return base !== null && `${base.module}:${base.type}` === type;
     }) ?? null

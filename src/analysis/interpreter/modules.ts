@@ -19,7 +19,7 @@ import { declarationOf, declarationsOf } from '../symbols/declarations.js';
 import { MODULE, moduleRef, variableKey } from '../symbols/keys.js';
 import type { Symbol } from '../symbols/program.js';
 import { withOwnBudget } from './budget.js';
-import { exportedLater } from './commonjs.js';
+import { resolveComputedExport } from './commonjs.js';
 import { evaluate } from './evaluate.js';
 import { assignedLater, withLaterAssignments } from './late-assignments.js';
 import { memberValue } from './members.js';
@@ -34,7 +34,7 @@ export function moduleValue(state: InterpreterState, file: string, name: string)
 }
 
 /** Minimum step budget for a module variable, whose value is computed once and shared by all entries. */
-const LEAST_STEPS = 2_000;
+const MIN_STEPS = 2_000;
 
 /** The value of a symbol; a variable is evaluated once. It may share its name with a type: `type Order = …; const Order = model('Order', schema)`. */
 export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): Value {
@@ -47,7 +47,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
   if (known !== undefined)
     return known.kind === 'unknown' ? (state.assigned.get(key) ?? known) : lookAt(state.lists, known);
   state.variables.set(key, UNKNOWN); // a cycle ends here
-  const found = withOwnBudget(state, Math.max(state.budget, LEAST_STEPS), () =>
+  const found = withOwnBudget(state, Math.max(state.budget, MIN_STEPS), () =>
     apart(state.lists, () => topLevelValue(state, symbol.file, symbol.name)),
   );
   // Fillers are the top-level statements that add members to the variable: `models[name] = …`.
@@ -65,7 +65,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
     fillers.length === 0
       ? found
       : found.kind !== 'unknown'
-        ? asOwn(found, key)
+        ? withUniqueId(found, key)
         : (found.foreign ?? '') === ''
           ? filled
           : { kind: 'union', of: [found, filled] };
@@ -79,7 +79,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
 }
 
 /** Gives an empty object its own id. Calls with equal arguments are memoized, so a helper would otherwise fill only one of two equal objects. */
-function asOwn(value: Value, id: string): Value {
+function withUniqueId(value: Value, id: string): Value {
   return value.kind === 'object' && value.fields.size === 0 ? { ...value, id } : value;
 }
 
@@ -99,7 +99,7 @@ function topLevelValue(state: InterpreterState, file: string, name: string): Val
     (name === EXPORTED || name.startsWith(`${EXPORTED}.`)) &&
     facts.exports.some(({ isPerhaps }) => isPerhaps === true)
   )
-    return exportedPerhaps(state, file, name);
+    return conditionalExport(state, file, name);
   const declaration = declarationOf(facts, name);
   if (declaration === null) return memberOfVariable(state, file, name);
   const value =
@@ -127,7 +127,7 @@ function isEmptyObject(e: Expression | null): boolean {
 }
 
 /** Returns the union of conditional exports: `if (isLive) { module.exports = require('./live'); } else { module.exports = { notify() {} }; }`. */
-function exportedPerhaps(state: InterpreterState, file: string, name: string): Value {
+function conditionalExport(state: InterpreterState, file: string, name: string): Value {
   const frame = moduleFrame(state, file);
   const valuesOf = (each: string): readonly Value[] =>
     declarationsOf(state.program.facts(file), each).map(({ value }) =>
@@ -146,8 +146,10 @@ function exportedPerhaps(state: InterpreterState, file: string, name: string): V
 function memberOfVariable(state: InterpreterState, file: string, name: string): Value {
   const dot = name.lastIndexOf('.');
   if (dot < 0) return UNKNOWN;
-  const put = name.startsWith(`${EXPORTED}.`) ? exportedLater(state, file, name.slice(EXPORTED.length + 1)) : UNKNOWN;
-  if (isKnown(put)) return put;
+  const assignedExport = name.startsWith(`${EXPORTED}.`)
+    ? resolveComputedExport(state, file, name.slice(EXPORTED.length + 1))
+    : UNKNOWN;
+  if (isKnown(assignedExport)) return assignedExport;
   const whole = valueOfSymbol(state, { kind: 'variable', file, name: name.slice(0, dot) });
   return union(
     ...alternatives(whole).map((each) => memberValue(state, moduleFrame(state, file), each, name.slice(dot + 1))),

@@ -4,7 +4,7 @@ import { evaluate } from './evaluate.js';
 import type { Frame, InterpreterState } from './state.js';
 
 /** Maximum number of possible method names for which a computed call is expanded. */
-const MOST_NAMES = 3;
+const MAX_NAMES = 3;
 
 /** Route methods, which are exempt from that limit: `for (const { method, path, handle } of routes) app[method](path, handle)`. */
 export const ROUTE_METHODS: ReadonlySet<string> = new Set([
@@ -21,11 +21,11 @@ export const ROUTE_METHODS: ReadonlySet<string> = new Set([
 ]);
 
 /** Expands `orders[isNew ? 'add' : 'save'](order)` to `orders.add(order)` and `orders.save(order)`. Other calls are returned as they are. */
-export function byItsName(state: InterpreterState, frame: Frame, fact: CallFact): readonly CallFact[] {
+export function expandComputedCall(state: InterpreterState, frame: Frame, fact: CallFact): readonly CallFact[] {
   const { callee } = fact;
   if (callee.kind !== 'index') return [fact];
   const names = alternatives(evaluate(state, frame, callee.index));
-  if (names.length > MOST_NAMES && !names.every((name) => name.kind === 'string' && ROUTE_METHODS.has(name.value)))
+  if (names.length > MAX_NAMES && !names.every((name) => name.kind === 'string' && ROUTE_METHODS.has(name.value)))
     return [fact];
   const calls = names.flatMap((name): CallFact[] =>
     name.kind === 'string'

@@ -14,12 +14,12 @@ import { hasSeveralAllocationSites, siteKey } from './allocation-sites.js';
 import { handOver } from './closures.js';
 import { constructorReturnValue, newInstance, pushConstruction } from './constructions.js';
 import { evaluate } from './evaluate.js';
-import { madeWithHandle } from './own-handles.js';
+import { withConstructorHandles } from './own-handles.js';
 import type { Frame, InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
-import { tableGiven } from './table-arguments.js';
+import { tableArgument } from './table-arguments.js';
 import { holdsHandle } from './transaction-handles.js';
-import { madeToHold } from './type-arguments.js';
+import { withNewTypeArgs } from './type-arguments.js';
 
 /** Evaluates a `new` expression: of a project class, of a plain function, or, through the models, of a built-in or library class. */
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
@@ -32,16 +32,16 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
   return union(
     ...alternatives(callee).map((value): Value => {
       if (value.kind === 'class') {
-        const made = madeToHold(
+        const made = withNewTypeArgs(
           state,
           frame.file,
-          madeWith(state, withAllocationSite(state, value.ref, siteKey(frame.file, e), args), args),
+          constructInstance(state, withAllocationSite(state, value.ref, siteKey(frame.file, e), args), args),
           e.typeArgs,
         );
         pushConstruction(state, frame, { ref: value.ref, self: made, args }, e);
         return constructorReturnValue(state, frame, { ref: value.ref, self: made, args }) ?? made;
       }
-      if (value.kind === 'function') return madeBy(state, frame, value, { e, args });
+      if (value.kind === 'function') return constructFunction(state, frame, value, { e, args });
       const made = state.model.construction(state, frame, { kind: 'library', expression: e, callee: value, args });
       return made ?? (isGlobal && value.kind === 'unknown' ? OF_THE_LANGUAGE : UNKNOWN); // unknown, but built in: `new Date()`
     }),
@@ -58,32 +58,34 @@ function withAllocationSite(state: InterpreterState, ref: ClassRef, madeAt: stri
 }
 
 /** Evaluates `new` on a plain function. The result is what it returns, or else `this`. */
-function madeBy(
+function constructFunction(
   state: InterpreterState,
   frame: Frame,
   fn: FunctionValue,
   { e, args }: { readonly e: Extract<Expression, { kind: 'new' }>; readonly args: readonly Value[] },
 ): Value {
-  const made: Value = { kind: 'object', fields: new Map(), id: `new:${frame.file}:${e.start}` };
-  const { value } = summarizeFunction(state, { value: { ...fn, self: made }, args, home: frame.home });
+  const created: Value = { kind: 'object', fields: new Map(), id: `new:${frame.file}:${e.start}` };
+  const { value } = summarizeFunction(state, { value: { ...fn, self: created }, args, home: frame.home });
   state.called.add(functionKey(fn.file, fn.id));
-  handOver(state, [made]);
-  return value.kind === 'unknown' || value.kind === 'undefined' ? made : value;
+  handOver(state, [created]);
+  return value.kind === 'unknown' || value.kind === 'undefined' ? created : value;
 }
 
 /** Returns a new instance that remembers the table name, functions and transaction handle passed to its constructor. */
-function madeWith(state: InterpreterState, ref: ClassRef, args: readonly Value[]): Value {
+function constructInstance(state: InterpreterState, ref: ClassRef, args: readonly Value[]): Value {
   const handle = args
     .flatMap(alternatives)
     .find((arg) => (arg.kind === 'external' || arg.kind === 'instance') && arg.transaction.kind !== 'none');
   const instance = newInstance(state, ref);
-  const row = state.model.instance(state, instance) ?? instance;
-  const table = tableGiven(state, ref, args);
-  const named = table === null ? row : { ...row, table };
+  const refined = state.model.instance(state, instance) ?? instance;
+  const table = tableArgument(state, ref, args);
+  const withTable = table === null ? refined : { ...refined, table };
   const functions = allAlternatives(args).flatMap((arg) =>
     arg.kind === 'function' ? functionKey(arg.file, arg.id) : [],
   );
-  const given = functions.length > 0 ? { ...named, functions } : named;
-  const made = args.some((arg) => holdsHandle(state, arg)) ? madeWithHandle(state, given, args) : given;
+  const withFunctions = functions.length > 0 ? { ...withTable, functions } : withTable;
+  const made = args.some((arg) => holdsHandle(state, arg))
+    ? withConstructorHandles(state, withFunctions, args)
+    : withFunctions;
   return handle !== undefined && 'transaction' in handle ? { ...made, transaction: handle.transaction } : made;
 }

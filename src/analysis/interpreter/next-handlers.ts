@@ -8,7 +8,7 @@ import type { InterpreterState } from './state.js';
 const NEXT = 'next';
 
 /** Marks a `next` that has several possible targets. Compared by identity. */
-const ANY_OF_THEM: Value = { kind: 'unknown' };
+const AMBIGUOUS: Value = { kind: 'unknown' };
 
 /** Binds `next` to the following handler in `app.post('/orders', save, notify)`. It is unknown if different routes give different successors. */
 export function noteNext(
@@ -24,17 +24,19 @@ export function noteNext(
     handlerLists.set(chain.map((each) => closureKey(each)).join(' '), chain);
   if (method === 'use') return; // a middleware's successor depends on the route
   for (const [index, { file, id }] of chain.slice(0, -1).entries()) {
-    const at = program
+    const nextIndex = program
       .functionFact(file, id)
       .parameters.findIndex(({ binding }) => binding.kind === 'name' && binding.name === NEXT);
     const next = chain[index + 1] as FunctionValue;
-    if (at < 0) continue;
-    const given = [...(handlers.get(functionKey(file, id)) ?? [])]; // the arguments that the framework passes
-    while (given.length <= at) given.push(UNKNOWN);
-    const known = given[at] as Value;
-    const isOther =
-      known === ANY_OF_THEM || (known.kind === 'function' && (known.file !== next.file || known.id !== next.id));
-    given[at] = isOther ? ANY_OF_THEM : { ...next, preset: given.slice(0, at), isNext: true };
-    handlers.set(functionKey(file, id), given);
+    if (nextIndex < 0) continue;
+    const handlerArgs = [...(handlers.get(functionKey(file, id)) ?? [])]; // the arguments that the framework passes
+    while (handlerArgs.length <= nextIndex) handlerArgs.push(UNKNOWN);
+    const known = handlerArgs[nextIndex] as Value;
+    const isAmbiguous =
+      known === AMBIGUOUS || (known.kind === 'function' && (known.file !== next.file || known.id !== next.id));
+    handlerArgs[nextIndex] = isAmbiguous
+      ? AMBIGUOUS
+      : { ...next, preset: handlerArgs.slice(0, nextIndex), isNext: true };
+    handlers.set(functionKey(file, id), handlerArgs);
   }
 }

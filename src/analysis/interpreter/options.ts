@@ -29,11 +29,11 @@ export function optionsOf(
     )
       return;
     // A spread or a computed key may override the properties before it.
-    const lastOpen = arg.properties.findLastIndex(({ name, key }) => name === null || key !== undefined);
-    for (const { name, value } of arg.properties.slice(lastOpen + 1)) {
+    const lastDynamic = arg.properties.findLastIndex(({ name, key }) => name === null || key !== undefined);
+    for (const { name, value } of arg.properties.slice(lastDynamic + 1)) {
       if (value.kind !== 'boolean') continue;
-      for (const own of namesFor(name as string, parameter.binding, usesIn(program.facts(fn.file))(fact)))
-        (options ??= new Map()).set(own, value.value);
+      for (const localName of namesFor(name as string, parameter.binding, usesIn(program.facts(fn.file))(fact)))
+        (options ??= new Map()).set(localName, value.value);
     }
   });
   return options;
@@ -63,7 +63,7 @@ interface Uses {
   /** Variables that are reassigned, mutated or declared twice. */
   readonly changed: ReadonlySet<string>;
   /** Variables that escape, so that other code may mutate them. */
-  readonly handedOn: ReadonlySet<string>;
+  readonly escaped: ReadonlySet<string>;
   /** Destructurings of a variable: `const { notify } = options`. */
   readonly patterns: readonly { readonly of: string; readonly binding: BindingFact }[];
 }
@@ -74,7 +74,7 @@ function namesFor(option: string, binding: BindingFact, uses: Uses): readonly st
     return binding.properties.flatMap(({ key, binding: inner }) =>
       key === option && inner.kind === 'name' && !uses.changed.has(inner.name) ? [inner.name] : [],
     );
-  if (binding.kind !== 'name' || uses.changed.has(binding.name) || uses.handedOn.has(binding.name)) return [];
+  if (binding.kind !== 'name' || uses.changed.has(binding.name) || uses.escaped.has(binding.name)) return [];
   return [
     `${binding.name}.${option}`,
     ...uses.patterns.flatMap((pattern) => (pattern.of === binding.name ? namesFor(option, pattern.binding, uses) : [])),
@@ -102,6 +102,6 @@ export const usesIn = oncePerObject(({ functions }: FileFacts) =>
       else if (e.kind === 'assign') visitExpression(e.target, (part) => part.kind === 'name' && changed.add(part.name));
     };
     visitSteps(fact.body, visit);
-    return { changed, handedOn, patterns };
+    return { changed, escaped: handedOn, patterns };
   }),
 );

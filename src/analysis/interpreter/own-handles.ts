@@ -17,20 +17,26 @@ import { changeReceiver, holdsHandle } from './transaction-handles.js';
 type Field = readonly [name: string, value: Value];
 
 /** Keys put into `state.running` as a depth counter: nested constructor calls are analysed two levels deep. */
-const LEVELS = ['handles:outer', 'handles:inner'];
+const DEPTH_KEYS = ['handles:outer', 'handles:inner'];
 
 /** Returns the instance with the fields that its constructor sets to a handle or to a library object passed in: `new Orders(client, pool)`. */
-export function madeWithHandle(state: InterpreterState, made: InstanceValue, args: readonly Value[]): InstanceValue {
-  const level = LEVELS.find((each) => !state.running.has(each));
-  if (level === undefined) return { ...made, connections: new Map() };
+export function withConstructorHandles(
+  state: InterpreterState,
+  instance: InstanceValue,
+  args: readonly Value[],
+): InstanceValue {
+  const level = DEPTH_KEYS.find((each) => !state.running.has(each));
+  if (level === undefined) return { ...instance, connections: new Map() };
   state.running.add(level);
-  const fields = [...new Map(fieldsGiven(state, made.ref, args))];
+  const fields = [...new Map(constructorFields(state, instance.ref, args))];
   state.running.delete(level);
-  const isOwn = (value: Value): boolean =>
+  const isTracked = (value: Value): boolean =>
     holdsHandle(state, value) || (value.kind === 'external' && args.includes(value));
   return {
-    ...made,
-    connections: new Map(fields.filter(([name, value]) => isOwn(value) && !isSetElsewhere(state, made.ref, name))),
+    ...instance,
+    connections: new Map(
+      fields.filter(([name, value]) => isTracked(value) && !isSetElsewhere(state, instance.ref, name)),
+    ),
   };
 }
 
@@ -95,7 +101,7 @@ export function assignHandles(
 }
 
 /** Merges a field's value in this instance with the value shared by its class, which supplies the other members of `{ tx, bus }`. */
-export function ownConnection(state: InterpreterState, own: Value, ofClass: Value): Value {
+export function mergeWithClassField(state: InterpreterState, own: Value, ofClass: Value): Value {
   // Of two library objects of one type, the instance's matters only if it carries a transaction.
   if (own.kind === 'external' && ofClass.kind === 'external')
     return own.type === ofClass.type && own.transaction.kind === 'none'
@@ -112,20 +118,22 @@ export function ownConnection(state: InterpreterState, own: Value, ofClass: Valu
 }
 
 /** Returns the fields that the constructors of a class and its bases assign for these arguments. */
-function fieldsGiven(state: InterpreterState, ref: ClassRef, args: readonly Value[]): readonly Field[] {
+function constructorFields(state: InterpreterState, ref: ClassRef, args: readonly Value[]): readonly Field[] {
   const key = `handles:${classKey(ref)}`;
   if (state.running.has(key)) return [];
   state.running.add(key);
   const { constructorId } = state.program.classFact(ref);
   const fields =
-    constructorId === null ? givenToBase(state, ref, args) : setByConstructor(state, ref, constructorId, args);
+    constructorId === null
+      ? baseConstructorFields(state, ref, args)
+      : setByConstructor(state, ref, constructorId, args);
   state.running.delete(key);
   return fields;
 }
 
-function givenToBase(state: InterpreterState, ref: ClassRef, args: readonly Value[]): readonly Field[] {
+function baseConstructorFields(state: InterpreterState, ref: ClassRef, args: readonly Value[]): readonly Field[] {
   const base = state.program.baseOf(ref);
-  return base?.kind === 'class' ? fieldsGiven(state, base, args) : [];
+  return base?.kind === 'class' ? constructorFields(state, base, args) : [];
 }
 
 function setByConstructor(
@@ -154,7 +162,8 @@ function setByConstructor(
     if (e?.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this')
       fields.push([e.target.name, isSure ? valueOf(e.value) : UNKNOWN]);
     if (e?.kind !== 'call') continue;
-    if (e.callee.kind === 'super') fields.push(...givenToBase(state, ref, spreadOut(e, e.args.map(valueOf)).args));
+    if (e.callee.kind === 'super')
+      fields.push(...baseConstructorFields(state, ref, spreadOut(e, e.args.map(valueOf)).args));
     if (e.callee.kind === 'member' && isMerge(e.callee.name) && e.args[0]?.kind === 'this')
       fields.push(...fieldsAmong(e.args.map(valueOf)));
   }

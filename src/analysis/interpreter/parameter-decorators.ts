@@ -10,18 +10,19 @@ export function decoratedParameter(state: InterpreterState, file: string, { deco
     const symbol = state.program.lookup(file, decorator.name);
     if (symbol?.kind !== 'variable') continue;
     const value = valueOfSymbol(state, symbol);
-    const gives = value.kind === 'external' ? state.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
-    const made = value.kind === 'external' ? value.extra?.get('0') : undefined; // the factory's first argument: the callback
-    if (gives === undefined || made?.kind !== 'function') continue;
-    const { value: given } = summarizeFunction(state, {
-      value: made,
-      args: [UNKNOWN, externalOf(gives)],
-      home: homeOf(state, made.file, state.program.functionFact(made.file, made.id)),
+    const contextType =
+      value.kind === 'external' ? state.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
+    const factoryCallback = value.kind === 'external' ? value.extra?.get('0') : undefined; // the factory's first argument: the callback
+    if (contextType === undefined || factoryCallback?.kind !== 'function') continue;
+    const { value: injected } = summarizeFunction(state, {
+      value: factoryCallback,
+      args: [UNKNOWN, externalOf(contextType)],
+      home: homeOf(state, factoryCallback.file, state.program.functionFact(factoryCallback.file, factoryCallback.id)),
     });
     // A parameter with a declared type is assumed to be defined.
     return type?.kind === 'reference'
-      ? union(...alternatives(given).filter(({ kind }) => kind !== 'undefined'))
-      : given;
+      ? union(...alternatives(injected).filter(({ kind }) => kind !== 'undefined'))
+      : injected;
   }
   return UNKNOWN;
 }

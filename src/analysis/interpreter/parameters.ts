@@ -11,14 +11,14 @@ import {
   type Value,
 } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
-import { asWritten } from './constants.js';
+import { markConstant } from './constants.js';
 import { evaluate } from './evaluate.js';
 import { resolveMemberWithFallback } from './field-based.js';
 import { decoratedParameter } from './parameter-decorators.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect, pushChoice } from './steps.js';
 import type { Run } from './summaries.js';
-import { saysNothing, typeValue } from './typing.js';
+import { isPlainUnknown, typeValue } from './typing.js';
 
 /** Binds a parameter to its argument, or else to a framework's argument, its default, its decorator's value or its declared type. */
 export function bindParameter(
@@ -46,41 +46,41 @@ export function bindParameter(
         ? decoratedParameter(state, frame.file, parameter)
         : UNKNOWN;
     if (decorated.kind !== 'unknown') value = decorated;
-    else if (given.kind === 'unknown' || value.kind === 'unknown') value = told(declared(), value);
-    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(saysNothing))
+    else if (given.kind === 'unknown' || value.kind === 'unknown') value = preferDeclared(declared(), value);
+    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(isPlainUnknown))
       value = withFieldsOf(value, declared());
-    else if (value.kind === 'external' && parameter.type !== null && isToldByType(state, value))
+    else if (value.kind === 'external' && parameter.type !== null && hasTypedMembers(state, value))
       value = withDeclared(value, declared());
   }
   bind(state, frame, parameter.binding, value);
 }
 
 /** More rest arguments than this are merged into one value. */
-const MOST_APART = 8;
+const MAX_REST_ITEMS = 8;
 
 /** Returns the items of a rest parameter, or null if no argument is left for it. */
 function restOf(args: readonly Value[]): Value[] | null {
-  return args.length === 0 ? null : args.length > MOST_APART ? [union(...args)] : [...args];
+  return args.length === 0 ? null : args.length > MAX_REST_ITEMS ? [union(...args)] : [...args];
 }
 
 /** Returns the value of the declared type if it is known, or else `value`. */
-function told(declared: Value, value: Value): Value {
+function preferDeclared(declared: Value, value: Value): Value {
   return declared.kind === 'unknown' && value.kind !== 'unknown' ? value : orElse(declared, value);
 }
 
 /** Applies a default value. If the argument is unknown, the default's effects are added as an optional branch. */
 function orDefault(state: InterpreterState, frame: Frame, given: Value, defaultValue: Expression | null): Value {
   if (defaultValue === null || (given.kind !== 'undefined' && given.kind !== 'unknown')) return given;
-  if (given.kind === 'undefined') return asWritten(state, frame, defaultValue, evaluate(state, frame, defaultValue));
-  let made: Value = UNKNOWN;
+  if (given.kind === 'undefined') return markConstant(state, frame, defaultValue, evaluate(state, frame, defaultValue));
+  let fallback: Value = UNKNOWN;
   const body = collect(frame, () => {
-    made = evaluate(state, frame, defaultValue);
+    fallback = evaluate(state, frame, defaultValue);
   });
   if (body.length > 0) pushChoice(frame, [body, []]);
-  const isTool =
-    DEPENDENCY_KINDS.has(made.kind) ||
-    (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => DEPENDENCY_KINDS.has(kind)));
-  return isTool ? made : besides(made, given); // plain data may also be whatever the caller passed
+  const isDependency =
+    DEPENDENCY_KINDS.has(fallback.kind) ||
+    (fallback.kind === 'object' && [...fallback.fields.values()].some(({ kind }) => DEPENDENCY_KINDS.has(kind)));
+  return isDependency ? fallback : besides(fallback, given); // plain data may also be whatever the caller passed
 }
 
 /** Kinds of injectable dependencies, `deps = { save, notify }`. A caller's replacement is assumed to behave like the default. */
@@ -97,12 +97,12 @@ const DEPENDENCY_KINDS: ReadonlySet<Value['kind']> = new Set([
 /** Fills an object's unknown fields from its declared type: `rename({ manager, id })`. */
 function withFieldsOf(value: Extract<Value, { kind: 'object' }>, declared: Value): Value {
   if (declared.kind !== 'object') return value;
-  const told = [...declared.fields].filter(([name]) => saysNothing(value.fields.get(name) ?? UNDEFINED));
-  return told.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...told]) };
+  const filled = [...declared.fields].filter(([name]) => isPlainUnknown(value.fields.get(name) ?? UNDEFINED));
+  return filled.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...filled]) };
 }
 
 /** True for a framework object, such as a context, whose members come from the parameter's declared type. */
-function isToldByType(state: InterpreterState, { module, type }: ExternalValue): boolean {
+function hasTypedMembers(state: InterpreterState, { module, type }: ExternalValue): boolean {
   return state.contextTypes.has(`${module}:${type}`) || state.catalog.type(`${module}:${type}`)?.typed !== undefined;
 }
 

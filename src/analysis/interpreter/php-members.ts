@@ -22,7 +22,7 @@ const assignedIn = oncePerObject(({ body }: FunctionFact): readonly string[] =>
 );
 
 /** Marks the default of `private $queue = 'orders'` as possibly another string if it is accessed from outside, set by a method, or loaded by Doctrine. */
-export function withOtherTexts(
+export function widenPropertyDefault(
   state: InterpreterState,
   e: Member,
   { object, value }: Readonly<Record<'object' | 'value', Value>>,

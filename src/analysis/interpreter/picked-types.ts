@@ -8,7 +8,7 @@ import { aliasOf, DEEPEST, objectType, symbolOf } from './typing.js';
 export function pickedValue(
   state: InterpreterState,
   file: string,
-  { args: [of, names] }: TypeFact,
+  { args: [objectTypeFact, names] }: TypeFact,
   depth: number,
 ): Value | null {
   // A string literal type has the kind `other`, and its text as its name.
@@ -17,7 +17,7 @@ export function pickedValue(
       each?.kind === 'other' && each.name !== '' ? [each.name] : [],
     ),
   );
-  const whole = picked.size === 0 ? null : listedType(state, file, of);
+  const whole = picked.size === 0 ? null : plainObjectType(state, file, objectTypeFact);
   return whole === null
     ? null
     : objectType(
@@ -29,7 +29,7 @@ export function pickedValue(
 }
 
 /** Returns the members of a plain object type, following aliases. Null if a class implements it or it is composed of other types. */
-function listedType(
+function plainObjectType(
   state: InterpreterState,
   file: string,
   type: TypeFact | undefined,
@@ -43,7 +43,7 @@ function listedType(
     return fact?.bases.length === 0 ? { file: symbol.file, name: symbol.name, members: fact.members } : null;
   }
   const aliased = aliasOf(state, symbol)?.type;
-  if (aliased?.members === undefined) return listedType(state, symbol.file, aliased, depth + 1);
+  if (aliased?.members === undefined) return plainObjectType(state, symbol.file, aliased, depth + 1);
   return aliased.members.some(({ isMethod }) => isMethod)
     ? null
     : { file: symbol.file, name: symbol.name, members: aliased.members };

@@ -66,34 +66,35 @@ export function resolveLater(state: InterpreterState, frame: Frame, { args }: Ca
 }
 
 /** Maximum depth of nested closures to search in a listener. */
-const DEEPEST = 4;
+const MAX_DEPTH = 4;
 
 /** True if a listener or a nested closure assigns a module variable or field a value that does not come from the listener's parameters: `channel = connection.createChannel()`, or `connection.exchange('orders', (exchange) => { orders = exchange; })`. */
 function storesOutsideValue({ program }: InterpreterState, { file, id, scope, self }: FunctionValue): boolean {
-  const isOfScope = (name: string): boolean => {
+  const isCaptured = (name: string): boolean => {
     for (let at = scope; at !== null; at = at.parent) if (at.names.has(name)) return true;
     return false;
   };
-  const given = namesOf(program.functionFact(file, id).parameters);
-  const keeps = (fact: FunctionFact, around: ReadonlySet<string>, depth: number): boolean => {
+  const listenerParameters = namesOf(program.functionFact(file, id).parameters);
+  const stores = (fact: FunctionFact, around: ReadonlySet<string>, depth: number): boolean => {
     const declared = allSteps(fact.body).flatMap((step) =>
       step.kind === 'declare' && step.binding.kind === 'name' ? [step.binding.name] : [],
     );
-    const own = new Set([...around, ...namesOf(fact.parameters), ...declared]);
+    const locals = new Set([...around, ...namesOf(fact.parameters), ...declared]);
     let found = false;
     visitSteps(fact.body, (e) => {
-      if (e.kind === 'function' && depth < DEEPEST) found ||= keeps(program.functionFact(file, e.id), own, depth + 1);
+      if (e.kind === 'function' && depth < MAX_DEPTH)
+        found ||= stores(program.functionFact(file, e.id), locals, depth + 1);
       if (e.kind !== 'assign') return;
-      const isKept =
+      const outlivesListener =
         e.target.kind === 'name'
-          ? !own.has(e.target.name) && !isOfScope(e.target.name)
+          ? !locals.has(e.target.name) && !isCaptured(e.target.name)
           : e.target.kind === 'member' && e.target.object.kind === 'this' && self.kind === 'instance';
       const from = e.value.kind === 'new' ? '' : sourceOf(e.value); // `''`: a new object, which comes from no parameter
-      found ||= isKept && from !== null && !given.includes(from);
+      found ||= outlivesListener && from !== null && !listenerParameters.includes(from);
     });
     return found;
   };
-  return keeps(program.functionFact(file, id), new Set(), 0);
+  return stores(program.functionFact(file, id), new Set(), 0);
 }
 
 function namesOf(parameters: FunctionFact['parameters']): readonly string[] {

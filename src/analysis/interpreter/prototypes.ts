@@ -6,15 +6,15 @@ import { functionKey } from '../symbols/keys.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
-const known = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>();
+const indexes = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>();
 
 /** Returns the classes that use a plain function as a method: `Order.prototype.place = place`, or the field `place = wrap(async (request) => …)`. */
-export function classesWith({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
-  return getOrMake(known, program, indexOf).get(functionKey(file, id)) ?? [];
+export function classesUsingAsMethod({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
+  return getOrMake(indexes, program, buildIndex).get(functionKey(file, id)) ?? [];
 }
 
 /** Maps each function's key to the classes that have it in an instance field. Prototype assignments count as fields. */
-function indexOf(program: Program): Map<string, ClassRef[]> {
+function buildIndex(program: Program): Map<string, ClassRef[]> {
   const index = new Map<string, ClassRef[]>();
   const classes = [...program.files.values()].flatMap(({ file, classes: own }) =>
     own.map(({ id, fields }) => ({ file, id, fields })),

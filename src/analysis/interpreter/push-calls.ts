@@ -22,19 +22,19 @@ const RISK: Node = { kind: 'risk' };
 
 /** Adds a call of a project function to the frame. Only a callee that writes is marked if it is not awaited. */
 export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
-  if (isIdle(node.body)) pushIdleCall(frame, node.body, isAsync && fact.awaited);
+  if (hasNoEffects(node.body)) pushEffectFreeCall(frame, node.body, isAsync && fact.awaited);
   else if (hasKind(kindsOfCall(node.body), 'write')) pushAwaited(frame, fact, node);
   else frame.nodes.push(node);
 }
 
 /** True if a callee has no effects and may return, as most do. */
-export function isIdle(body: readonly Node[]): boolean {
+export function hasNoEffects(body: readonly Node[]): boolean {
   const last = body.at(-1);
   return kindsOfCall(body) === NO_KINDS && !(last?.kind === 'exit' && last.by === 'throw');
 }
 
 /** Adds a call without effects as a possible throw, if its body may throw or it is awaited inside a `try`. */
-export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
+export function pushEffectFreeCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
   if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
 }
 
@@ -65,7 +65,7 @@ export function pushChange(
   { body, change }: { readonly body: readonly Node[]; readonly change: StagedEffect },
 ): void {
   const at = { span: spanOf(frame.file, fact), line: fact.line };
-  pushIdleCall(frame, body, false);
+  pushEffectFreeCall(frame, body, false);
   frame.nodes.push({ ...change, ...at, write: change.write && { ...change.write, ...at } });
 }
 
@@ -73,8 +73,8 @@ const MAY_THROW: readonly Node[] = [RISK];
 const RETURNS: readonly Node[] = [{ kind: 'exit', by: 'return' }];
 
 /** Reduces a body without effects to whether it may throw. */
-export function asCallersSeeIt(body: readonly Node[]): readonly Node[] {
-  if (body.length === 0 || !isIdle(body)) return body;
+export function simplifyIdleBody(body: readonly Node[]): readonly Node[] {
+  if (body.length === 0 || !hasNoEffects(body)) return body;
   return mayThrow(body) ? MAY_THROW : RETURNS;
 }
 

@@ -9,12 +9,12 @@ import type { Frame } from './state.js';
 /** Returns the possible classes of a receiver that is a field (`this.queue`), a factory's result (`makeSink()`) or a lookup (`handlers.get(type)`). Undefined for a single class, and for a list's item, which differs on each iteration. */
 export function classesAmong(frame: Frame, receiver: Expression | null, values: readonly Value[]): Call['among'] {
   if (values.length < 2) return undefined;
-  const picked = isPicked(frame, receiver);
+  const picked = isLookup(frame, receiver);
   const field = picked
-    ? PICKED
+    ? LOOKUP
     : receiver?.kind === 'member' && receiver.object.kind === 'this'
       ? receiver.name
-      : makerOf(frame, receiver);
+      : factoryCallOf(frame, receiver);
   if (field === null) return undefined;
   const classes = new Set(values.flatMap((value) => (value.kind === 'instance' ? [classKey(value.ref)] : [])));
   return classes.size < 2
@@ -23,25 +23,28 @@ export function classesAmong(frame: Frame, receiver: Expression | null, values: 
 }
 
 /** Used in place of a field name for a receiver that is looked up by key. */
-const PICKED = '[]';
+const LOOKUP = '[]';
 
 /** Returns `makeSink()` if the receiver is that factory's result, directly or through a variable. Calls with arguments are excluded: they may select another class. */
-function makerOf({ scope }: Frame, e: Expression | null): string | null {
+function factoryCallOf({ scope }: Frame, e: Expression | null): string | null {
   const written = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
-  const made = written?.kind === 'await' ? written.of : written;
-  return made?.kind === 'call' &&
-    made.args.length === 0 &&
-    made.callee.kind === 'name' &&
-    FACTORY_FUNCTION.test(made.callee.name)
-    ? `${made.callee.name}()`
+  const source = written?.kind === 'await' ? written.of : written;
+  return source?.kind === 'call' &&
+    source.args.length === 0 &&
+    source.callee.kind === 'name' &&
+    FACTORY_FUNCTION.test(source.callee.name)
+    ? `${source.callee.name}()`
     : null;
 }
 
 /** Whether the expression is a lookup by key: `handlers.get(type)`, `handlers[type]`, or a variable that holds one. */
-function isPicked({ scope }: Frame, e: Expression | null): boolean {
-  const made = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
+function isLookup({ scope }: Frame, e: Expression | null): boolean {
+  const source = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
   return (
-    made?.kind === 'index' ||
-    (made?.kind === 'call' && made.callee.kind === 'member' && made.callee.name === 'get' && made.args.length === 1)
+    source?.kind === 'index' ||
+    (source?.kind === 'call' &&
+      source.callee.kind === 'member' &&
+      source.callee.name === 'get' &&
+      source.args.length === 1)
   );
 }

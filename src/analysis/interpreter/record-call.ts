@@ -22,10 +22,10 @@ export function recordCall(
   fact: CallFact,
   { outcomes: all, kinds }: { outcomes: readonly Outcome[]; kinds: Kinds },
 ): void {
-  const outcomes = all.map(asKnown);
+  const outcomes = all.map(unreadAsUnknown);
   const previous = state.calls.get(fact);
   const effects = addEffects(previous?.effects, kinds, frame.reads);
-  const callee = calleeOf(outcomes, previous?.callee);
+  const callee = joinCallees(outcomes, previous?.callee);
   if (previous !== undefined && previous.callee === callee && previous.effects === effects) return;
   state.calls.set(fact, {
     span: spanOf(frame.file, fact),
@@ -37,7 +37,7 @@ export function recordCall(
 }
 
 /** Treats a call into an unreadable project module as unknown, not as a call into a package. */
-function asKnown(outcome: Outcome): Outcome {
+function unreadAsUnknown(outcome: Outcome): Outcome {
   const { callee } = outcome;
   return callee.kind === 'external' && isUnread(callee.module)
     ? { ...outcome, callee: { kind: 'unknown', text: callee.member ?? '' }, receiver: null }
@@ -63,7 +63,7 @@ function addEffects(
 }
 
 /** Joins the callee with that of earlier contexts. Project functions accumulate, and take precedence over other callees. */
-function calleeOf(outcomes: readonly Outcome[], before: Callee | undefined): Callee {
+function joinCallees(outcomes: readonly Outcome[], before: Callee | undefined): Callee {
   const functions: FunctionRef[] = [];
   for (const { callee } of outcomes) if (callee.kind === 'project') functions.push(...callee.functions);
   if (before?.kind === 'project') {

@@ -47,11 +47,11 @@ const OTHER_REGISTRATION_METHODS: ReadonlySet<string> = new Set([
 
 /** Packages that read a command line: each run of the program does the work of one command. */
 const COMMAND_LINES = new Set(['yargs', 'commander', 'cac', 'sade', '@caporal/core', 'vorpal']);
-const COMMANDS: ReadonlySet<string> = new Set(['command', 'action']);
+const COMMAND_METHODS: ReadonlySet<string> = new Set(['command', 'action']);
 
 /** Packages that offer tools to language models. Each tool runs separately, on request. */
 const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', 'fastmcp']);
-const TOOLS: ReadonlySet<string> = new Set([
+const TOOL_METHODS: ReadonlySet<string> = new Set([
   'tool',
   'registerTool',
   'addTool',
@@ -66,19 +66,23 @@ const TOOLS: ReadonlySet<string> = new Set([
 /** True if a call only registers handlers, for requests or for messages of a package without an adapter. They run later and independently. `object` is the receiver, or else the callee. */
 export function registersHandlers(state: InterpreterState, file: string, fact: CallFact, object: Value): boolean {
   const { callee, args } = fact;
-  if (args[0]?.kind === 'string' && (ENDS.has(args[0].value) || closesResponse(callee, args[0].value))) return false;
+  if (args[0]?.kind === 'string' && (END_EVENTS.has(args[0].value) || closesResponse(callee, args[0].value)))
+    return false;
   if (!alternatives(object).every((value) => isUnmodelled(state, value))) return false;
   if (isNamedHandler(state.program, file, fact)) return true;
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
-  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework); // `app[method](…)`
+  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isFrameworkValue); // `app[method](…)`
   if (
     (ROUTE_METHODS.has(callee.name) || OTHER_REGISTRATION_METHODS.has(callee.name)) &&
-    alternatives(object).some(isOfFramework)
+    alternatives(object).some(isFrameworkValue)
   )
     return true;
-  if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? '')))
+  if (
+    COMMAND_METHODS.has(callee.name) &&
+    alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? ''))
+  )
     return true;
-  if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
+  if (TOOL_METHODS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
     return true;
   if (
     CONSUMER_METHOD.test(callee.name) &&
@@ -96,10 +100,10 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
     return true;
   if (callee.name === 'route')
     return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
-  return ROUTE_METHODS.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
+  return ROUTE_METHODS.has(callee.name) && (isPath(args[0]) || isRouteChain(callee.object));
 }
 
-function isOfFramework(value: Value): boolean {
+function isFrameworkValue(value: Value): boolean {
   const module = packageOf(value) ?? '';
   return FRAMEWORKS.has(module) || module.endsWith('router');
 }
@@ -110,10 +114,10 @@ function makesJob({ callee, discarded }: CallFact): boolean {
 }
 
 /** Expression kinds that may be a handler: `place`, `orders.place`, `async () => …`. */
-const HANDLERS: ReadonlySet<string> = new Set(['function', 'name', 'member']);
+const HANDLER_KINDS: ReadonlySet<string> = new Set(['function', 'name', 'member']);
 
 /** Events that fire once, after the current code: `response.on('finish', …)`, `stream.once('end', …)`. */
-export const ENDS: ReadonlySet<string> = new Set(['finish', 'end']);
+export const END_EVENTS: ReadonlySet<string> = new Set(['finish', 'end']);
 
 /** True for `res.on('close', …)`, which also fires after the handler. A connection's or server's `close` has no such order. */
 export function closesResponse(callee: Expression, event: string): boolean {
@@ -129,7 +133,7 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
     args.length < 2 ||
     args[0]?.kind !== 'string' ||
     last === undefined ||
-    !HANDLERS.has(last.kind)
+    !HANDLER_KINDS.has(last.kind)
   )
     return false;
   const named = last.kind === 'function' ? null : program.lookup(file, dotted(last) ?? '');
@@ -156,13 +160,13 @@ export function registersRoutes({ body }: FunctionFact): boolean {
 }
 
 /** RxJS functions that wrap work started here, so a subscriber runs after that work. */
-const STARTS = new Set(['from', 'of', 'defer', 'forkJoin', 'zip']);
+const OBSERVABLE_FACTORIES = new Set(['from', 'of', 'defer', 'forkJoin', 'zip']);
 
 /** True for an observable that is created in place: `from(orders.save(order)).pipe(…)`. */
 function isLocalObservable(e: Expression): boolean {
   if (e.kind !== 'call') return false;
   return e.callee.kind === 'name'
-    ? STARTS.has(e.callee.name)
+    ? OBSERVABLE_FACTORIES.has(e.callee.name)
     : e.callee.kind === 'member' && e.callee.name === 'pipe' && isLocalObservable(e.callee.object);
 }
 
@@ -191,9 +195,9 @@ function isPath(e: Expression | undefined): boolean {
 }
 
 /** Whether a receiver is a chain that starts with `route(path)`: `router.route('/orders').get(…).post(…)`. */
-function isBehindRoute(e: Expression): boolean {
+function isRouteChain(e: Expression): boolean {
   if (e.kind !== 'call' || e.callee.kind !== 'member') return false;
   return e.callee.name === 'route'
     ? isPath(e.args[0])
-    : ROUTE_METHODS.has(e.callee.name) && isBehindRoute(e.callee.object);
+    : ROUTE_METHODS.has(e.callee.name) && isRouteChain(e.callee.object);
 }

@@ -11,7 +11,7 @@ import type { Frame, InterpreterState } from './state.js';
 /** The known truthiness of a returned value: of each field or method by name, and of the value itself under `''`. */
 export type Outcome = ReadonlyMap<string, boolean>;
 
-const WHOLE = '';
+const ITSELF = '';
 /** Maximum call depth when following functions that build a result. */
 const MAX_CALL_DEPTH = 3;
 
@@ -22,12 +22,12 @@ export function outcomeOf(state: InterpreterState, file: string, e: Expression, 
     case 'cast':
       return outcomeOf(state, file, e.of, depth);
     case 'boolean':
-      return new Map([[WHOLE, e.value]]);
+      return new Map([[ITSELF, e.value]]);
     case 'name':
-      return e.name === 'undefined' ? new Map([[WHOLE, false]]) : null;
+      return e.name === 'undefined' ? new Map([[ITSELF, false]]) : null;
     case 'object':
       return new Map([
-        [WHOLE, true],
+        [ITSELF, true],
         ...e.properties.flatMap(({ name, value }) =>
           name !== null && value.kind === 'boolean' ? [[name, value.value] as const] : [],
         ),
@@ -89,23 +89,23 @@ function outcomeOfFunction(
 function outcomeOfInstance(state: InterpreterState, ref: ClassRef, args: readonly Expression[]): Outcome {
   const cls = state.program.classFact(ref);
   const outcome = new Map([
-    [WHOLE, true],
+    [ITSELF, true],
     ...cls.fields.flatMap(({ name, value, isStatic }) =>
       !isStatic && value?.kind === 'boolean' ? [[name, value.value] as const] : [],
     ),
   ]);
-  const given = new Map<string, boolean>();
-  const maker = cls.constructorId === null ? null : state.program.functionFact(ref.file, cls.constructorId);
-  maker?.parameters.forEach(({ binding, isField }, index) => {
+  const booleanArgs = new Map<string, boolean>();
+  const ctor = cls.constructorId === null ? null : state.program.functionFact(ref.file, cls.constructorId);
+  ctor?.parameters.forEach(({ binding, isField }, index) => {
     const arg = args[index];
     if (binding.kind !== 'name' || arg?.kind !== 'boolean') return;
-    given.set(binding.name, arg.value);
+    booleanArgs.set(binding.name, arg.value);
     if (isField) outcome.set(binding.name, arg.value);
   });
-  for (const step of maker?.body ?? []) {
+  for (const step of ctor?.body ?? []) {
     if (step.kind !== 'expression' || step.expression.kind !== 'assign') continue;
     const { target, value } = step.expression;
-    const is = constantBoolean(value, (e) => (e.kind === 'name' ? given.get(e.name) : undefined));
+    const is = constantBoolean(value, (e) => (e.kind === 'name' ? booleanArgs.get(e.name) : undefined));
     if (target.kind === 'member' && target.object.kind === 'this' && is !== undefined) outcome.set(target.name, is);
   }
   for (const { name, id } of cls.methods) {
@@ -127,37 +127,37 @@ function constantBoolean(e: Expression, known: (e: Expression) => boolean | unde
 }
 
 /** A condition on a call's result: `await save(order)`, `result.isError`, `!result.ok`, `result.isErr()`, `!isSaved`. */
-export interface Question {
+export interface ResultTest {
   readonly call: CallNode;
-  /** The field or method tested, or `WHOLE` for the result itself. */
+  /** The field or method tested, or `ITSELF` for the result itself. */
   readonly name: string;
   /** The truthiness of `name` when the condition holds. */
   readonly is: boolean;
 }
 
 /** Parses a condition as a test of a project function's result. Returns null for other conditions. */
-export function questionIn(state: InterpreterState, frame: Frame, test: Expression): Question | null {
+export function resultTestIn(state: InterpreterState, frame: Frame, test: Expression): ResultTest | null {
   if (test.kind === 'other' && test.operator === '!') {
-    const question = questionIn(state, frame, test.parts[0] as Expression);
+    const question = resultTestIn(state, frame, test.parts[0] as Expression);
     return question === null ? null : { ...question, is: !question.is };
   }
   if (test.kind === 'other' && /^[!=]==?$/.test(test.operator ?? '') && test.parts[1]?.kind === 'boolean') {
-    const question = questionIn(state, frame, test.parts[0] as Expression);
+    const question = resultTestIn(state, frame, test.parts[0] as Expression);
     return question === null
       ? null
       : { ...question, is: question.is === (test.parts[1].value === (test.operator?.startsWith('=') === true)) };
   }
   // `if (await save(order)) return;`
   const called = test.kind === 'await' && test.of.kind === 'call' ? callAt(frame.nodes, test.of) : null;
-  if (called !== null) return { call: called, name: WHOLE, is: true };
+  if (called !== null) return { call: called, name: ITSELF, is: true };
   const asked = test.kind === 'call' && test.args.length === 0 ? test.callee : test;
   const of = asked.kind === 'member' ? asked.object : asked;
   if (of.kind !== 'name' || (test.kind === 'call' && asked.kind !== 'member')) return null;
-  let made = frame.scope.definitions.get(of.name);
-  while (made?.kind === 'await' || made?.kind === 'cast') made = made.of;
-  if (made?.kind !== 'call' || assignedIn(state.program.facts(frame.file)).has(of.name)) return null;
-  const call = callAt(frame.nodes, made);
-  return call === null ? null : { call, name: asked.kind === 'member' ? asked.name : WHOLE, is: true };
+  let definition = frame.scope.definitions.get(of.name);
+  while (definition?.kind === 'await' || definition?.kind === 'cast') definition = definition.of;
+  if (definition?.kind !== 'call' || assignedIn(state.program.facts(frame.file)).has(of.name)) return null;
+  const call = callAt(frame.nodes, definition);
+  return call === null ? null : { call, name: asked.kind === 'member' ? asked.name : ITSELF, is: true };
 }
 
 /** Returns the call node of an expression, if it is an awaited call of a project function. */

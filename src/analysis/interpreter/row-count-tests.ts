@@ -5,7 +5,7 @@ import type { Frame, InterpreterState } from './state.js';
 import { collectValue } from './steps.js';
 
 /** Presence operators, each with its result when the operand is present. The front end emits `absent` for `x == null`, `present` for `x != null`. */
-export const SENSES: ReadonlyMap<string, boolean> = new Map([
+export const PRESENCE_OPERATORS: ReadonlyMap<string, boolean> = new Map([
   ['!', false],
   ['absent', false],
   ['present', true],
@@ -32,8 +32,8 @@ export function emptyWrite(state: InterpreterState, frame: Frame, test: Expressi
   const [left, right] = test.parts as [Expression, Expression?];
   const write = writeOf(left);
   if (write === null) return null;
-  const sense = SENSES.get(test.operator);
-  if (sense !== undefined) return { write, whenTrue: sense === isError };
+  const whenPresent = PRESENCE_OPERATORS.get(test.operator);
+  if (whenPresent !== undefined) return { write, whenTrue: whenPresent === isError };
   if (right?.kind !== 'number') return null;
   if (right.value === 0 && /^===?$/.test(test.operator)) return { write, whenTrue: true };
   if (right.value === 0 && /^(>|!==?)$/.test(test.operator)) return { write, whenTrue: false };

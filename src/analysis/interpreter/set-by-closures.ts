@@ -5,23 +5,23 @@ import { allSteps, boundNames, visitSteps } from '../../ir/visit.js';
 /** Returns the variables that closures assign: `let found; walk((name) => { found = name; })`. Only the closure's caller knows whether and when it runs. */
 export const setByClosures = oncePerObject(
   (facts: FileFacts): ReadonlySet<string> =>
-    new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact)))),
+    new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : assignedFreeVariables(fact)))),
 );
 
 /** Returns the variables that a function assigns but does not declare. */
-function setOutside({ parameters, body }: FunctionFact): readonly string[] {
-  const set: string[] = [];
+function assignedFreeVariables({ parameters, body }: FunctionFact): readonly string[] {
+  const assigned: string[] = [];
   visitSteps(body, (e) => {
-    if (e.kind === 'assign') set.push(...namesIn(e.target));
+    if (e.kind === 'assign') assigned.push(...namesIn(e.target));
   });
-  if (set.length === 0) return set;
-  const own = new Set(
+  if (assigned.length === 0) return assigned;
+  const locals = new Set(
     [
       ...parameters.map(({ binding }) => binding),
       ...allSteps(body).flatMap((step) => (step.kind === 'declare' ? step.binding : [])),
     ].flatMap(boundNames),
   );
-  return set.filter((name) => !own.has(name));
+  return assigned.filter((name) => !locals.has(name));
 }
 
 function namesIn(target: Expression): readonly string[] {

@@ -9,7 +9,7 @@ import type { ExternalValue, FunctionValue, Scope, Value } from '../domain/value
 import { spanOf } from '../symbols/keys.js';
 import type { Together } from '../symbols/processes.js';
 import type { ClassRef, Program } from '../symbols/program.js';
-import type { Arounds } from './aspects.js';
+import type { WrapperCache } from './aspects.js';
 import type { AsyncContextState } from './async-context.js';
 import type { Account } from './budget.js';
 import type { Failure } from './internal-errors.js';
@@ -84,13 +84,13 @@ interface Heap {
   /** The field-based fallback for unknown receivers: the values assigned to a property name on any object. */
   readonly byName: { readonly known: Map<string, Extension>; isSeeking: boolean };
   /** Methods that the project adds to an ORM's models. */
-  readonly added: Methods;
+  readonly modelMethods: Methods;
   /** `this` for the functions of module-level object literals. */
   readonly owners: Map<string, Value>;
-  readonly kept: AsyncContextState; // values in AsyncLocalStorage
+  readonly asyncContext: AsyncContextState; // values in AsyncLocalStorage
   readonly transactions: Map<string, Transaction>;
   /** The decorators and interceptors around each method. */
-  readonly arounds: Arounds;
+  readonly arounds: WrapperCache;
   /** The arguments with which a framework calls a function, by the function's key. */
   readonly handlers: Map<string, readonly Value[]>;
   /** The types of request contexts that the project builds itself. */
@@ -102,7 +102,7 @@ interface Calls {
   /** Summaries by calling context. */
   readonly summaries: Map<string, Summary>;
   /** Summaries that depend on a closure's scope. They last for one entry. */
-  readonly ofClosures: Map<string, Summary>;
+  readonly closureSummaries: Map<string, Summary>;
   /** The keys of the calling contexts on the stack, and of other work in progress that must not recurse. */
   readonly running: Set<string>;
   /** How often each function is on the stack. */
@@ -132,7 +132,7 @@ interface Limits {
   /** Steps left for the current entry. */
   budget: number;
   /** The budget that the current entry started with. */
-  given: number;
+  initialBudget: number;
   /** The steps that each service has spent, by its folder. */
   readonly accounts: Map<string, Account>;
   /** The account of the current entry's service. */
@@ -225,7 +225,7 @@ function findHome(state: InterpreterState, file: string, fact: FunctionFact): Fu
   let current = fact;
   for (
     let around = parentOf(state, file, current);
-    around !== null && !isOnItsOwn(state, file, current);
+    around !== null && !isOwnHome(state, file, current);
     around = parentOf(state, file, current)
   )
     current = around;
@@ -237,13 +237,13 @@ function parentOf({ program }: InterpreterState, file: string, { parent }: Funct
 }
 
 /** Whether a function is a method, a top-level function, a route handler, or is returned by one of these. */
-function isOnItsOwn(state: InterpreterState, file: string, fact: FunctionFact): boolean {
-  const maker = parentOf(state, file, fact);
+function isOwnHome(state: InterpreterState, file: string, fact: FunctionFact): boolean {
+  const outer = parentOf(state, file, fact);
   return (
-    maker === null ||
+    outer === null ||
     fact.classId !== null ||
     isRoute(fact) ||
-    (returnedClosures(maker).has(fact.id) && isOnItsOwn(state, file, maker))
+    (returnedClosures(outer).has(fact.id) && isOwnHome(state, file, outer))
   );
 }
 

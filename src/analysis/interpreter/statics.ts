@@ -37,14 +37,14 @@ export function staticMember(state: InterpreterState, ref: ClassRef, name: strin
     const value = field === undefined ? UNKNOWN : initialValue(state, ref, { cls, field });
     const facts = state.program.facts(cls.file);
     // An unknown value may be assigned later; a known one is marked as varying if a function may replace it.
-    const told = !isTold(value)
-      ? staticGivenLater(state, cls, name)
+    const current = !isTold(value)
+      ? staticAssignedLater(state, cls, name)
       : targetsOf(state, cls, name).some(
             (target) => assignersOf(facts, target).length > 0 && mayBeReplaced(value, facts, target),
           )
         ? varying(value)
         : value;
-    if (field !== undefined || isTold(told)) return isTold(told) ? told : value;
+    if (field !== undefined || isTold(current)) return isTold(current) ? current : value;
   }
   const base = externalBase(state, ref);
   // `Order.sequelize`
@@ -64,18 +64,18 @@ function initialValue(
   const key = staticKey(ref, name);
   if (!state.fields.has(key)) {
     state.fields.set(key, UNKNOWN); // a cycle ends here
-    const made = evaluate(
+    const initial = evaluate(
       state,
       { ...moduleFrame(state, cls.file), classRef: cls, self: { kind: 'class', ref } },
       value,
     );
-    state.fields.set(key, keepList(state.lists, filledByType(state, cls.file, made, type)));
+    state.fields.set(key, keepList(state.lists, filledByType(state, cls.file, initial, type)));
   }
   return lookAt(state.lists, state.fields.get(key) ?? UNKNOWN);
 }
 
 /** Returns the values that functions assign to a static field: `Hub.instance = new Hub()`, or `this.instance = …` in a static method. */
-function staticGivenLater(state: InterpreterState, ref: ClassRef, name: string): Value {
+function staticAssignedLater(state: InterpreterState, ref: ClassRef, name: string): Value {
   const key = staticKey(ref, name);
   if (!state.variables.has(key)) {
     state.variables.set(key, UNKNOWN); // a cycle ends here

@@ -15,16 +15,16 @@ import {
 } from '../domain/values.js';
 import { copyCollaborators } from './assigning.js';
 import { pushSettled } from './chains.js';
-import { chosenCase, comparedConstant, flagOf } from './constants.js';
+import { chosenCase, decideComparison, decideFlagTest } from './constants.js';
 import { readKeyCopy } from './copied-by-key.js';
-import { evaluate, nameValue, reading } from './evaluate.js';
+import { evaluate, nameValue, withAccessSite } from './evaluate.js';
 import { asChoices } from './exclusive-tests.js';
 import { runLoop } from './loops.js';
 import { bind } from './parameters.js';
-import { callAt, outcomeOf, questionIn, type Question } from './result-values.js';
-import { emptyWrite, SENSES, withoutWrite } from './row-count-tests.js';
+import { callAt, outcomeOf, resultTestIn, type ResultTest } from './result-values.js';
+import { emptyWrite, PRESENCE_OPERATORS, withoutWrite } from './row-count-tests.js';
 import type { Frame, InterpreterState } from './state.js';
-import { isInstance, isList } from './type-tests.js';
+import { decideInstanceOf, decideIsArray } from './type-tests.js';
 import { filledByType, typeValue } from './typing.js';
 
 /** Interprets statements in order, and appends their effects to `frame.nodes`. */
@@ -72,7 +72,7 @@ function runStep(state: InterpreterState, frame: Frame, step: Step): void {
       frame.returns.push(step.value === null ? UNKNOWN : evaluate(state, frame, step.value));
       if (step.value !== null) pushSettled(frame, step.value);
       if (!isThrow(frame.nodes.at(-1)))
-        frame.nodes.push({ kind: 'exit', by: 'return', ...saying(state, frame, step.value) });
+        frame.nodes.push({ kind: 'exit', by: 'return', ...returnedResult(state, frame, step.value) });
       break;
     case 'throw':
       if (step.value !== null) evaluate(state, frame, step.value);
@@ -88,7 +88,7 @@ function runStep(state: InterpreterState, frame: Frame, step: Step): void {
 }
 
 /** Returns what is known of a returned value: its truthiness (`says`, as for `{ ok: false }`), or the call whose result it is (`passes`). */
-function saying(
+function returnedResult(
   state: InterpreterState,
   frame: Frame,
   value: Expression | null,
@@ -126,19 +126,19 @@ function isEnd(step: Step | undefined): boolean {
 
 /** Interprets `const name: Type = value`. The declared type supplies what the value leaves unknown. */
 function declare(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'declare' }>): void {
-  const given = step.value === null ? UNDEFINED : plain(evaluate(state, frame, step.value));
+  const initial = step.value === null ? UNDEFINED : plain(evaluate(state, frame, step.value));
   // For a package's export, the declared type is more precise: `const context: OrderContext = RequestContext.current`.
   const isTypeBetter =
     step.type !== null &&
-    ((given.kind === 'undefined' && given !== NOTHING && step.value !== null) || given.kind === 'symbol');
-  const isKnown = given.kind !== 'unknown' && !isTypeBetter;
+    ((initial.kind === 'undefined' && initial !== NOTHING && step.value !== null) || initial.kind === 'symbol');
+  const isKnown = initial.kind !== 'unknown' && !isTypeBetter;
   let value: Value = isKnown
-    ? filledByType(state, frame.file, given, step.type)
-    : orElse(typeValue(state, frame.file, step.type), given);
+    ? filledByType(state, frame.file, initial, step.type)
+    : orElse(typeValue(state, frame.file, step.type), initial);
   if (value.kind === 'array' && value.items.length === 0 && step.type !== null) value = { kind: 'array', items: [] };
   if (step.binding.kind === 'name' && step.value !== null) frame.scope.definitions.set(step.binding.name, step.value);
   if (step.binding.kind === 'name' || step.value === null) bind(state, frame, step.binding, value);
-  else reading(frame, step.value, () => bind(state, frame, step.binding, value));
+  else withAccessSite(frame, step.value, () => bind(state, frame, step.binding, value));
 }
 
 function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'if' }>): void {
@@ -154,13 +154,13 @@ function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind
   else
     pushChoice(
       frame,
-      then.length + otherwise.length === 0 ? [] : answered(questionIn(state, frame, step.test), then, otherwise),
+      then.length + otherwise.length === 0 ? [] : tagBranches(resultTestIn(state, frame, step.test), then, otherwise),
     );
 }
 
 /** Tags each branch of a condition on a call's result with the result that selects it. */
-function answered(
-  question: Question | null,
+function tagBranches(
+  question: ResultTest | null,
   then: readonly Node[],
   otherwise: readonly Node[],
 ): readonly (readonly Node[])[] {
@@ -200,7 +200,7 @@ export function collectValue(state: InterpreterState, frame: Frame, e: Expressio
 function testTruth(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   const given = evaluate(state, frame, test);
   if (given === NOTHING || given === THERE) return given === THERE; // certainly absent, certainly present
-  const flag = flagOf(state, frame, test);
+  const flag = decideFlagTest(state, frame, test);
   if (flag !== null) return flag;
   if (test.kind === 'name') {
     const value = nameValue(state, frame, test.name);
@@ -217,18 +217,18 @@ function testTruth(state: InterpreterState, frame: Frame, test: Expression): boo
       ? truthOf(value)
       : null;
   }
-  const told =
+  const typeTest =
     test.kind === 'other' && test.operator === 'instanceof'
-      ? isInstance(state, frame, test)
-      : (isList(state, frame, test) ?? comparedConstant(state, frame, test));
-  if (told !== null) return told;
-  const [asked] = test.kind === 'other' && test.parts.length === 1 ? test.parts : [];
-  const sense = test.kind === 'other' ? SENSES.get(test.operator ?? '') : undefined;
-  if (sense === undefined || asked === undefined) return null;
-  const isOfMany = isList(state, frame, asked);
-  if (isOfMany !== null) return isOfMany === sense;
-  if (asked.kind !== 'name' && asked.kind !== 'member' && asked.kind !== 'index') return null;
-  const truth = testTruth(state, frame, asked);
+      ? decideInstanceOf(state, frame, test)
+      : (decideIsArray(state, frame, test) ?? decideComparison(state, frame, test));
+  if (typeTest !== null) return typeTest;
+  const [operand] = test.kind === 'other' && test.parts.length === 1 ? test.parts : [];
+  const sense = test.kind === 'other' ? PRESENCE_OPERATORS.get(test.operator ?? '') : undefined;
+  if (sense === undefined || operand === undefined) return null;
+  const isArray = decideIsArray(state, frame, operand);
+  if (isArray !== null) return isArray === sense;
+  if (operand.kind !== 'name' && operand.kind !== 'member' && operand.kind !== 'index') return null;
+  const truth = testTruth(state, frame, operand);
   return truth === null ? null : truth === sense;
 }
 
@@ -251,14 +251,14 @@ function runTry(state: InterpreterState, frame: Frame, step: Extract<Step, { kin
   frame.tries += 1;
   const block = collect(frame, () => runSteps(state, frame, step.block));
   frame.tries -= 1;
-  const handler = step.handler === null ? null : runHandler(state, frame, step.handler);
+  const handler = step.handler === null ? null : runCatch(state, frame, step.handler);
   const finalizer = collect(frame, () => runSteps(state, frame, step.finalizer ?? []));
   if (block.length + (handler?.length ?? 0) + finalizer.length > 0)
     frame.nodes.push({ kind: 'try', block, handler, finalizer });
 }
 
 /** Returns the effects of a `catch` block, run in a scope of its own. */
-function runHandler(state: InterpreterState, frame: Frame, steps: readonly Step[]): readonly Node[] {
+function runCatch(state: InterpreterState, frame: Frame, steps: readonly Step[]): readonly Node[] {
   const scope = {
     parent: frame.scope,
     names: new Names(),

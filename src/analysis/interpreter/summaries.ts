@@ -7,21 +7,21 @@ import { either } from '../domain/strings.js';
 import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
-import { runAround } from './aspects.js';
-import { keptKey } from './async-context.js';
+import { runWrapped } from './aspects.js';
+import { asyncContextKey } from './async-context.js';
 import { selfOf } from './commonjs.js';
 import { markCalled } from './completions.js';
 import { genericResult } from './generics.js';
 import { tellHandlesApart } from './handle-parameters.js';
 import { recordFailure } from './internal-errors.js';
 import { bindParameter } from './parameters.js';
-import { asCallersSeeIt } from './push-calls.js';
+import { simplifyIdleBody } from './push-calls.js';
 import { DEPTH_LIMIT, functionRef, homeOf, type Frame, type InterpreterState, type Summary } from './state.js';
 import { runSteps } from './steps.js';
-import { heldAs, withHeld } from './type-arguments.js';
+import { typeArgumentValue, withReturnTypeArgs } from './type-arguments.js';
 import { typeValue } from './typing.js';
 
-const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
+const EMPTY_SUMMARY: Summary = { nodes: [], value: UNKNOWN, reads: false };
 
 /** One function in one calling context. `home` is the named function that a closure's code counts as part of. */
 export interface Run {
@@ -43,35 +43,38 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);
   const argKeys = args.map((arg) => valueKey(arg));
   const key = shortened(
-    `${numberOf(fact)}${value.isBare === true ? '-' : ''}(${selfKey};${argKeys.join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
+    `${numberOf(fact)}${value.isBare === true ? '-' : ''}(${selfKey};${argKeys.join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${asyncContextKey(state)}`,
   );
   const scopes = scopesIn([value, ...args]);
-  // `shared` is the memo key. A closure's summary is valid until a captured variable changes. The next entry creates new closures.
-  const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
-  const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
-  const known = findMemoized(state, memory, shared);
+  // `memoKey` is the memo key. A closure's summary is valid until a captured variable changes. The next entry creates new closures.
+  const memoKey = scopes.length === 0 ? key : `${key}~${scopes.map(versionOf).join()}`;
+  const memory = scopes.length === 0 ? state.summaries : state.closureSummaries;
+  const known = findMemoized(state, memory, memoKey);
   if (known !== undefined) return known;
   // A closure that captures other functions is not a recursive call: `traced('save', () => traced('notify', notify))`.
-  const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
+  const capturedKey = value.scope === null ? '' : functionsSeenBy(value.scope);
   // Recursion through a callback ends when the key repeats. A self-call omits its closures: a new one each time would never repeat.
-  const given =
+  const callbacksKey =
     state.caller !== null && isWithin(state, state.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
-  const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run, fact, { selfKey, argKeys })}~${seen}`];
+  const [current, nesting] = [
+    `${key}~${capturedKey}~${callbacksKey}`,
+    `${nestingKey(run, fact, { selfKey, argKeys })}~${capturedKey}`,
+  ];
   const nested = state.nested.get(nesting) ?? 0;
-  const isAgain = state.running.has(current) || nested >= NESTING_LIMIT;
-  const isOver = state.depth >= DEPTH_LIMIT || state.budget <= 0;
-  if (!isAgain && isOver) {
+  const isRecursive = state.running.has(current) || nested >= NESTING_LIMIT;
+  const isOverLimit = state.depth >= DEPTH_LIMIT || state.budget <= 0;
+  if (!isRecursive && isOverLimit) {
     state.cuts += 1;
     state.cut.set(functionKey(run.home.file, run.home.span.start), run.home);
   }
-  if (isAgain && value.scope !== null) state.recursions += 1;
-  if (isAgain || isOver) return { ...NOTHING, value: declaredReturnValue(state, value.file, fact) };
+  if (isRecursive && value.scope !== null) state.recursions += 1;
+  if (isRecursive || isOverLimit) return { ...EMPTY_SUMMARY, value: declaredReturnValue(state, value.file, fact) };
   const { caller } = state;
   state.caller = value;
   state.running.add(current);
   state.nested.set(nesting, nested + 1);
   state.depth += 1;
-  const { changes } = state.kept;
+  const { changes } = state.asyncContext;
   const start = startRun(state.lists);
   const done = runIsolated(state, run, fact);
   const lists = endRun(state.lists, start);
@@ -87,17 +90,17 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   else state.nested.set(nesting, nested);
   state.running.delete(current);
   state.caller = caller;
-  if (state.kept.changes === changes) keep(state, memory, shared, summary); // a run that changed the async context is not reused
+  if (state.asyncContext.changes === changes) memoize(state, memory, memoKey, summary); // a run that changed the async context is not reused
   return summary;
 }
 
 /** Runs a function; an internal error ends only this run. A stack overflow is left to the entry. */
 function runIsolated(state: InterpreterState, run: Run, fact: FunctionFact): Summary {
   try {
-    return runAround(state, run, fact) ?? runBody(state, run, fact);
+    return runWrapped(state, run, fact) ?? runBody(state, run, fact);
   } catch (error) {
     if (error instanceof RangeError) throw error;
-    return { ...NOTHING, nodes: [recordFailure(state, functionRef(state, run.value.file, fact), error)] };
+    return { ...EMPTY_SUMMARY, nodes: [recordFailure(state, functionRef(state, run.value.file, fact), error)] };
   }
 }
 
@@ -120,8 +123,8 @@ function isWithin({ program }: InterpreterState, { file, id }: FunctionValue, ou
 }
 
 /** Returns a version key that changes whenever a variable in the scope chain does. */
-function markOf(scope: Scope): string {
-  return scope.parent === null ? scope.names.mark : `${scope.names.mark}<${markOf(scope.parent)}`;
+function versionOf(scope: Scope): string {
+  return scope.parent === null ? scope.names.mark : `${scope.names.mark}<${versionOf(scope.parent)}`;
 }
 
 const functionsSeen = new WeakMap<Scope, { readonly mark: string; readonly keys: string }>();
@@ -162,15 +165,15 @@ function findMemoized(state: InterpreterState, memory: ReadonlyMap<string, Summa
 }
 
 /** Memoizes a summary. One that exhausted the budget is first retried, since the next entry may complete it. */
-function keep(state: InterpreterState, memory: Map<string, Summary>, key: string, summary: Summary): void {
+function memoize(state: InterpreterState, memory: Map<string, Summary>, key: string, summary: Summary): void {
   if (state.budget > 0) {
     memory.set(key, summary);
     if (summary.lists !== undefined) memory.set(keyAtStart(key, summary.lists), summary);
     return;
   }
   const { account } = state;
-  const lost = (account.lost.get(key) ?? 0) + 1;
-  account.lost.set(key, lost);
+  const lost = (account.cutCounts.get(key) ?? 0) + 1;
+  account.cutCounts.set(key, lost);
   // Another service has a budget of its own, and tries again.
   if (lost >= MAX_CUT_RUNS)
     (memory === state.summaries ? account.givenUp : memory).set(key, { ...summary, isCut: true });
@@ -246,15 +249,17 @@ function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary
   if (frame.atEnd.length > 0)
     frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
   // The result is the receiver's type argument, or the returned values, or else what the declared return type gives.
-  const given = heldAs(state, value.self, fact.returns) ?? either(...frame.returns);
+  const bodyValue = typeArgumentValue(state, value.self, fact.returns) ?? either(...frame.returns);
   const returned =
-    given.kind === 'unknown' && fact.returns !== null ? genericResult(state, value.file, fact, run.args) : given;
-  const result = returned.kind === 'unknown' ? orElse(typeValue(state, value.file, fact.returns), given) : returned;
+    bodyValue.kind === 'unknown' && fact.returns !== null
+      ? genericResult(state, value.file, fact, run.args)
+      : bodyValue;
+  const result = returned.kind === 'unknown' ? orElse(typeValue(state, value.file, fact.returns), bodyValue) : returned;
   state.model.finish(state, frame, fact);
   const { nodes } = frame;
   return {
-    nodes: value.scope === null && run.isEntry !== true ? asCallersSeeIt(nodes) : nodes,
-    value: withHeld(state, value.file, fact.returns, result),
+    nodes: value.scope === null && run.isEntry !== true ? simplifyIdleBody(nodes) : nodes,
+    value: withReturnTypeArgs(state, value.file, fact.returns, result),
     reads: frame.reads,
   };
 }

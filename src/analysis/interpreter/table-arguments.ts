@@ -6,36 +6,36 @@ import type { ClassRef, Program } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
 /** The index of a constructor's table-name parameter, and the field that stores it. */
-interface Kept {
+interface TableParameter {
   readonly index: number;
   readonly field: string;
 }
 
-const known = new WeakMap<Program, Map<string, Kept | null>>();
+const known = new WeakMap<Program, Map<string, TableParameter | null>>();
 
 /** Returns the table name and its field for `new InsertQuery('orders')`, or null. Each instance of a query builder has its own table. */
-export function tableGiven(
+export function tableArgument(
   { program }: InterpreterState,
   ref: ClassRef,
   args: readonly Value[],
 ): InstanceValue['table'] | null {
-  const classes = getOrMake(known, program, () => new Map<string, Kept | null>());
+  const classes = getOrMake(known, program, () => new Map<string, TableParameter | null>());
   const key = `${ref.file}#${ref.id}`;
-  const kept = getOrMake(classes, key, () => keptTable(program, ref));
-  const given = kept === null ? undefined : args[kept.index];
-  return kept !== null && given?.kind === 'string' && given.value !== ''
-    ? { field: kept.field, name: given.value }
+  const parameter = getOrMake(classes, key, () => findTableParameter(program, ref));
+  const given = parameter === null ? undefined : args[parameter.index];
+  return parameter !== null && given?.kind === 'string' && given.value !== ''
+    ? { field: parameter.field, name: given.value }
     : null;
 }
 
 /** Finds the table parameter of `constructor(table) { this.table = table; }` or `constructor(private readonly table: string) {}`. */
-function keptTable(program: Program, ref: ClassRef): Kept | null {
+function findTableParameter(program: Program, ref: ClassRef): TableParameter | null {
   const { constructorId } = program.classFact(ref);
   if (constructorId === null) return null;
   const { parameters, body } = program.functionFact(ref.file, constructorId);
   const names = parameters.map(({ binding }) => (binding.kind === 'name' ? binding.name : null));
-  const own = parameters.findIndex(({ isField }, index) => isField && TABLE_FIELD.test(names[index] ?? ''));
-  let kept: Kept | null = own < 0 ? null : { index: own, field: names[own] as string };
+  const fieldIndex = parameters.findIndex(({ isField }, index) => isField && TABLE_FIELD.test(names[index] ?? ''));
+  let kept: TableParameter | null = fieldIndex < 0 ? null : { index: fieldIndex, field: names[fieldIndex] as string };
   visitSteps(body, (e) => {
     if (
       e.kind !== 'assign' ||

@@ -5,7 +5,7 @@ import type { ClassRef, Program, Symbol } from '../symbols/program.js';
 import { isPublishByName } from './unknown-packages.js';
 
 /** Whether a class is a test double for `port`, a package's bus interface: its publish methods only record messages in a list. */
-export function isStandIn(
+export function isTestDouble(
   program: Program,
   port: Extract<Symbol, { kind: 'external' }>,
   { file, id }: ClassRef,
@@ -19,17 +19,17 @@ export function isStandIn(
   return (
     sending.length > 0 &&
     sending.every(({ body }) => {
-      let isStill = true;
+      let onlyRecords = true;
       visitSteps(body, (e) => {
-        isStill &&= !reachesOut(e);
+        onlyRecords &&= !maySend(e);
       });
-      return isStill;
+      return onlyRecords;
     })
   );
 }
 
 /** Whether an expression is a call that may really send: any but a recording call, such as `sent.push(…)`, or `Promise.resolve()`. */
-function reachesOut(e: Expression): boolean {
+function maySend(e: Expression): boolean {
   if (e.kind !== 'call') return false;
   const { callee } = e;
   return (

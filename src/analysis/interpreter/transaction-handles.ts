@@ -14,26 +14,26 @@ export interface Joined {
 
 /** Returns the transaction passed in an option, `{ transaction: t }`, or as an argument if `property` is null. Returns null if none is passed. */
 export function joinedTransaction(call: Call, property: string | null): Joined | null {
-  const given = call.args
+  const candidates = call.args
     .flatMap((arg) =>
       alternatives(arg).flatMap((value) =>
         property === null ? [value] : value.kind === 'object' ? (value.fields.get(property) ?? []) : [],
       ),
     )
     .flatMap(alternatives);
-  const handle = given.find(isHandle);
+  const handle = candidates.find(isHandle);
   if (handle !== undefined)
     return { transaction: handle.transaction, isHandedIn: handle.isUncertain || isOnlyDeclared(handle.transaction) };
   // A value of unknown origin in the option may be the handle of a caller's open transaction.
   const mayBeHandle = (value: Value): boolean =>
     value.kind === 'unknown' || value.kind === 'external' || value.kind === 'symbol';
-  return property !== null && (given.some(mayBeHandle) || isGivenOptions(call))
+  return property !== null && (candidates.some(mayBeHandle) || passesUnknownOptions(call))
     ? { transaction: { kind: 'none' }, isHandedIn: true }
     : null;
 }
 
 /** Whether the last argument is an options object of unknown content: `order.save(options)`. */
-function isGivenOptions({ fact, args }: Call): boolean {
+function passesUnknownOptions({ fact, args }: Call): boolean {
   const last = fact.args.at(-1);
   return last?.kind === 'name' && OPTIONS_ARGUMENT.test(last.name) && args.at(-1)?.kind === 'unknown';
 }
@@ -50,21 +50,22 @@ function isHandle(value: Value): value is Extract<Value, { kind: 'external' }> {
 /** Whether a value is or contains a transaction handle, so that a callee can join. A row read or written in the transaction does not count. */
 export function holdsHandle(state: InterpreterState, given: Value): boolean {
   // `database` is the pseudo-module of plain rows. An instance has `connections` if it was constructed with, or assigned, a handle.
-  const isOne = (value: Value): boolean =>
+  const isJoinable = (value: Value): boolean =>
     isHandle(value) &&
     value.isRow !== true &&
     value.module !== 'database' &&
     state.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
-  const hasOne = (value: Value): boolean =>
-    isOne(value) || (value.kind === 'instance' && value.connections !== undefined);
+  const isOrHoldsOne = (value: Value): boolean =>
+    isJoinable(value) || (value.kind === 'instance' && value.connections !== undefined);
   return alternatives(given).some(
     (value) =>
-      hasOne(value) || (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(hasOne)),
+      isOrHoldsOne(value) ||
+      (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(isOrHoldsOne)),
   );
 }
 
 /** Moves a write into the transaction named later in its chain, `.insert(…).transacting(trx)`, and returns the updated write. */
-export function rejoin(frame: Frame, write: WriteEffect, transaction: TransactionRef): WriteEffect {
+export function moveWriteToTransaction(frame: Frame, write: WriteEffect, transaction: TransactionRef): WriteEffect {
   return changeWrite(
     frame,
     write,
@@ -79,7 +80,7 @@ export function markWriteSynchronous(frame: Frame, write: WriteEffect): WriteEff
 }
 
 /** Removes a write that is only prepared, `db.insert(orders).values(…).prepare()`, and returns it. */
-export function notDone(frame: Frame, write: WriteEffect): WriteEffect {
+export function removePreparedWrite(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, () => ({ kind: 'inline', body: [] }), {});
 }
 

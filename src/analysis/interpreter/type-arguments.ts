@@ -5,21 +5,26 @@ import type { InterpreterState } from './state.js';
 import { typeValue } from './typing.js';
 
 /** A type expression and the file in which its names resolve. An alias's type arguments may come from another file. */
-interface Written {
+interface TypeInFile {
   readonly file: string;
   readonly type: TypeFact;
 }
 
 /** Maximum nesting depth of types: `Promise<Either<Failure, Result<Order>>>`. */
-const DEEPEST = 4;
+const MAX_DEPTH = 4;
 
 /** Attaches the declared type arguments to a returned generic instance: `Promise<Result<Order>>` holds an order, whatever other `Result`s hold. */
-export function withHeld(state: InterpreterState, file: string, returns: TypeFact | null, value: Value): Value {
-  if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => isContainer(state, each)))
+export function withReturnTypeArgs(
+  state: InterpreterState,
+  file: string,
+  returns: TypeFact | null,
+  value: Value,
+): Value {
+  if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => lacksTypeArgs(state, each)))
     return value;
   return union(
     ...alternatives(value).map((each) => {
-      if (!isContainer(state, each)) return each;
+      if (!lacksTypeArgs(state, each)) return each;
       const given = argumentsOf(state, each, { file, type: returns }, 0);
       const holds = given?.map((one) => typeValue(state, one.file, one.type)) ?? [];
       return holds.some(({ kind }) => kind !== 'unknown') ? { ...each, holds } : each;
@@ -28,19 +33,24 @@ export function withHeld(state: InterpreterState, file: string, returns: TypeFac
 }
 
 /** Attaches type arguments to a new instance whose class returns their members by key: `new Parts<{ orders: Orders }>()`. */
-export function madeToHold(state: InterpreterState, file: string, made: Value, typeArgs: readonly TypeFact[]): Value {
-  if (typeArgs.length === 0 || made.kind !== 'instance') return made;
-  const { methods, typeParameters } = state.program.classFact(made.ref);
-  const givesByName = methods.some(({ id }) => {
-    const { returns } = state.program.functionFact(made.ref.file, id);
+export function withNewTypeArgs(
+  state: InterpreterState,
+  file: string,
+  created: Value,
+  typeArgs: readonly TypeFact[],
+): Value {
+  if (typeArgs.length === 0 || created.kind !== 'instance') return created;
+  const { methods, typeParameters } = state.program.classFact(created.ref);
+  const returnsByKey = methods.some(({ id }) => {
+    const { returns } = state.program.functionFact(created.ref.file, id);
     const type = returns?.name === 'Promise' ? returns.args[0] : returns;
     return type?.kind === 'keyed' && typeParameters.includes(type.args[0]?.name ?? ''); // `get<K>(key: K): T[K]`
   });
-  return givesByName ? { ...made, holds: typeArgs.map((type) => typeValue(state, file, type)) } : made;
+  return returnsByKey ? { ...created, holds: typeArgs.map((type) => typeValue(state, file, type)) } : created;
 }
 
 /** Whether a value is an instance of a generic class whose type arguments are not attached yet. */
-function isContainer(state: InterpreterState, value: Value): value is InstanceValue {
+function lacksTypeArgs(state: InterpreterState, value: Value): value is InstanceValue {
   return (
     value.kind === 'instance' &&
     value.holds === undefined &&
@@ -52,11 +62,11 @@ function isContainer(state: InterpreterState, value: Value): value is InstanceVa
 function argumentsOf(
   state: InterpreterState,
   instance: InstanceValue,
-  { file, type }: Written,
+  { file, type }: TypeInFile,
   depth: number,
-): readonly Written[] | null {
-  if (depth > DEEPEST) return null;
-  const args = type.args.map((arg): Written => ({ file, type: arg }));
+): readonly TypeInFile[] | null {
+  if (depth > MAX_DEPTH) return null;
+  const args = type.args.map((arg): TypeInFile => ({ file, type: arg }));
   const symbol = type.kind === 'reference' ? state.program.lookup(file, type.name) : null;
   if (symbol?.kind === 'class' && symbol.file === instance.ref.file && symbol.id === instance.ref.id) return args;
   if (symbol?.kind === 'alias') {
@@ -73,10 +83,10 @@ function argumentsOf(
 }
 
 /** Resolves a type parameter of a generic instance, as in `value: T` or `unwrap(): T`. Returns null if it is unknown. */
-export function heldAs(state: InterpreterState, self: Value, type: TypeFact | null): Value | null {
+export function typeArgumentValue(state: InterpreterState, self: Value, type: TypeFact | null): Value | null {
   if (self.kind !== 'instance' || self.holds === undefined || type === null) return null;
   if (type.kind === 'union' || type.name === 'Promise')
-    return type.args.map((arg) => heldAs(state, self, arg)).find((held) => held !== null) ?? null;
+    return type.args.map((arg) => typeArgumentValue(state, self, arg)).find((held) => held !== null) ?? null;
   const held =
     type.kind === 'reference'
       ? self.holds[state.program.classFact(self.ref).typeParameters.indexOf(type.name)]
@@ -90,5 +100,5 @@ export function heldField(state: InterpreterState, self: InstanceValue, name: st
   const { fields, constructorId } = state.program.classFact(self.ref);
   const parameters = constructorId === null ? [] : state.program.functionFact(self.ref.file, constructorId).parameters;
   const given = parameters.find(({ isField, binding }) => isField && binding.kind === 'name' && binding.name === name);
-  return heldAs(state, self, (given ?? fields.find((field) => field.name === name))?.type ?? null);
+  return typeArgumentValue(state, self, (given ?? fields.find((field) => field.name === name))?.type ?? null);
 }

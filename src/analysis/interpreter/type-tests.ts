@@ -6,7 +6,7 @@ import type { Frame, InterpreterState } from './state.js';
 import { typeValue } from './typing.js';
 
 /** Evaluates `order instanceof Order` for a parameter that is untyped or whose type fully resolves. Null if undecided. */
-export function isInstance(
+export function decideInstanceOf(
   state: InterpreterState,
   frame: Frame,
   { parts: [value, cls] }: Extract<Expression, { kind: 'other' }>,
@@ -14,12 +14,14 @@ export function isInstance(
   const index = value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
   if (value?.kind !== 'name' || cls?.kind !== 'name' || index === undefined || !isKnownType(state, frame, index))
     return null;
-  const of = evaluate(state, frame, cls);
-  if (of.kind !== 'class') return null;
+  const classValue = evaluate(state, frame, cls);
+  if (classValue.kind !== 'class') return null;
   const answers = new Set(
     alternatives(nameValue(state, frame, value.name)).map((each) => {
       if (each.kind === 'instance')
-        return chainOf(state, each.ref).some(({ file, id }) => file === of.ref.file && id === of.ref.id);
+        return chainOf(state, each.ref).some(
+          ({ file, id }) => file === classValue.ref.file && id === classValue.ref.id,
+        );
       return each.kind === 'class' || each.kind === 'undefined' ? false : null;
     }),
   );
@@ -27,17 +29,17 @@ export function isInstance(
 }
 
 /** Evaluates `Array.isArray(orders)` for a parameter of a type like `Order | Order[]`. Null if undecided. */
-export function isList(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+export function decideIsArray(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   const {
     callee,
     args: [value],
   } = test.kind === 'call' ? test : { callee: null, args: [] };
-  const isAsked =
+  const isArrayTest =
     callee?.kind === 'member' &&
     callee.name === 'isArray' &&
     callee.object.kind === 'name' &&
     callee.object.name === 'Array';
-  const index = isAsked && value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
+  const index = isArrayTest && value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
   if (value?.kind !== 'name' || index === undefined || !isOneOrMany(state, frame, index)) return null;
   const answers = new Set(
     alternatives(nameValue(state, frame, value.name)).map(({ kind }) =>

@@ -12,7 +12,7 @@ import {
 } from '../domain/values.js';
 import { functionKey, MODULE } from '../symbols/keys.js';
 import { symbolKey, type Symbol } from '../symbols/program.js';
-import { madeObjects } from './factories.js';
+import { objectImplementations } from './factories.js';
 import { instancesOf } from './instances.js';
 import { mapOf } from './maps.js';
 import { memberValue, yieldValue } from './members.js';
@@ -20,7 +20,7 @@ import { moduleFrame, valueOfSymbol } from './modules.js';
 import { pickedValue } from './picked-types.js';
 import { homeOf, transactionAt, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
-import { isStandIn } from './test-doubles.js';
+import { isTestDouble } from './test-doubles.js';
 
 /** Wrapper types that evaluate to their first type argument: `Promise<Order>` is `Order`. */
 const TRANSPARENT = new Set([
@@ -40,13 +40,13 @@ const TRANSPARENT = new Set([
   'Effect.Effect',
 ]);
 /** Packages that export some of the `TRANSPARENT` types. */
-const SEEN_THROUGH = new Set(['rxjs', 'effect']);
+const WRAPPER_PACKAGES = new Set(['rxjs', 'effect']);
 /** Types that stand for a function's result: `ReturnType<typeof createContext>`. */
 const RESULTS = new Set(['ReturnType', 'inferAsyncReturnType']);
 const COLLECTIONS = new Set(['Array', 'ReadonlyArray', 'Set', 'Iterable', 'AsyncIterable']);
 export const MAPS = new Set(['Map', 'ReadonlyMap', 'WeakMap']);
 /** Built-in classes of JavaScript and Node. Their value is `OF_THE_LANGUAGE`: unknown, but from no package and not from the project. */
-const LANGUAGE = new Set([
+const BUILT_IN_CLASSES = new Set([
   'WeakSet',
   'Date',
   'RegExp',
@@ -83,7 +83,7 @@ export function typeValue(state: InterpreterState, file: string, type: TypeFact 
     case 'member':
       return memberOfType(state, file, type, depth);
     case 'parameter':
-      return given(state, file, { fn: type.args[0], index: Number(type.name) }, depth);
+      return parameterTypeValue(state, file, { fn: type.args[0], index: Number(type.name) }, depth);
     case 'function':
       return maker(inner(type.args[0]));
     case 'keyed':
@@ -96,7 +96,7 @@ export function typeValue(state: InterpreterState, file: string, type: TypeFact 
   if (symbol?.kind === 'external' && state.catalog.type(symbolKey(symbol))?.isTransparent === true)
     return inner(type.args[0]);
   if (RESULTS.has(type.name)) return union(...alternatives(inner(type.args[0])).map((fn) => resultOf(state, fn)));
-  if (symbol === null || (symbol.kind === 'external' && SEEN_THROUGH.has(symbol.module))) {
+  if (symbol === null || (symbol.kind === 'external' && WRAPPER_PACKAGES.has(symbol.module))) {
     if (TRANSPARENT.has(type.name))
       return (type.name === 'Pick' ? pickedValue(state, file, type, depth) : null) ?? inner(type.args[0]);
     if (COLLECTIONS.has(type.name)) return { kind: 'array', items: [inner(type.args[0])] };
@@ -115,7 +115,7 @@ export function typeValue(state: InterpreterState, file: string, type: TypeFact 
     if (MAPS.has(type.name)) return mapOf(type.args.slice(1).map(inner));
     const global = symbol === null ? state.catalog.globalType(type.name) : undefined;
     if (global !== undefined) return externalOf(global);
-    if (LANGUAGE.has(type.name)) return OF_THE_LANGUAGE;
+    if (BUILT_IN_CLASSES.has(type.name)) return OF_THE_LANGUAGE;
     const declared = symbol === null ? state.program.declaredType(file, type.name) : null;
     return declared === null ? UNKNOWN : namedType(state, declared, type, depth, file);
   }
@@ -154,7 +154,7 @@ function memberOfType(state: InterpreterState, file: string, { name, args: [of] 
 }
 
 /** Returns the value of a function type's parameter, from its signature or from the adapter of its framework. */
-function given(
+function parameterTypeValue(
   state: InterpreterState,
   file: string,
   { fn, index }: { readonly fn: TypeFact | undefined; readonly index: number },
@@ -177,7 +177,7 @@ function given(
     if (member !== '')
       return type === undefined
         ? UNKNOWN
-        : given(state, symbol.file, { fn: { ...fn, args: [type] }, index }, depth + 1);
+        : parameterTypeValue(state, symbol.file, { fn: { ...fn, args: [type] }, index }, depth + 1);
     const parameter = type?.kind === 'function' ? type.args[index + 1] : undefined;
     // `type Chore<T> = (tools: T & { round: number }) => …`
     const filled = (part: TypeFact): Value => {
@@ -185,7 +185,9 @@ function given(
       if (own >= 0) return typeValue(state, file, fn.args[own] ?? null, depth + 1);
       return part.kind === 'union' ? union(...part.args.map(filled)) : typeValue(state, symbol.file, part, depth + 1);
     };
-    return parameter === undefined ? given(state, symbol.file, { fn: type, index }, depth + 1) : filled(parameter);
+    return parameter === undefined
+      ? parameterTypeValue(state, symbol.file, { fn: type, index }, depth + 1)
+      : filled(parameter);
   }
   const name =
     symbol === null ? state.catalog.globalType(of.name) : symbol.kind === 'external' ? symbolKey(symbol) : undefined;
@@ -247,11 +249,14 @@ function namedType(state: InterpreterState, symbol: Symbol, type: TypeFact, dept
         )
       );
     case 'alias':
-      return givenByAlias(state, symbol, { file, args: type.args }, depth) ?? once(state, symbol, depth, aliasValue);
+      return (
+        thunkAliasValue(state, symbol, { file, args: type.args }, depth) ??
+        memoizedType(state, symbol, depth, aliasValue)
+      );
     case 'class':
       return instancesOf(state, symbol);
     case 'interface':
-      return once(state, symbol, depth, interfaceValue);
+      return memoizedType(state, symbol, depth, interfaceValue);
     case 'enum':
       return UNKNOWN;
     default:
@@ -262,7 +267,7 @@ function namedType(state: InterpreterState, symbol: Symbol, type: TypeFact, dept
 type TypeSymbol = Extract<Symbol, { kind: 'interface' | 'alias' | 'enum' | 'variable' }>;
 
 /** Memoizes a named type's value per depth, within one top-level type, since data types may be mutually recursive. */
-function once(
+function memoizedType(
   state: InterpreterState,
   symbol: TypeSymbol,
   depth: number,
@@ -282,7 +287,7 @@ function maker(of: Value): Value {
 }
 
 /** Resolves an alias for a function that returns a type parameter: `type Lazy<T> = () => T`. Returns null for other aliases. */
-function givenByAlias(
+function thunkAliasValue(
   state: InterpreterState,
   symbol: { readonly file: string; readonly name: string },
   { file, args }: { readonly file: string; readonly args: readonly TypeFact[] },
@@ -300,7 +305,7 @@ function aliasValue(state: InterpreterState, symbol: TypeSymbol, depth: number):
   const implemented = instancesOf(state, symbol);
   if (implemented.kind !== 'unknown') return implemented;
   const type = aliasOf(state, symbol)?.type ?? null;
-  const made = madeObjects(
+  const made = objectImplementations(
     state,
     symbol,
     (type?.kind === 'union' ? type.args : [type]).flatMap((part) => part?.members ?? []),
@@ -317,7 +322,7 @@ function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'ext
   if (
     !state.catalog.isForeign(symbol.module) ||
     classes.length > MAX_PORT_CLASSES ||
-    classes.every((ref) => isStandIn(state.program, symbol, ref))
+    classes.every((ref) => isTestDouble(state.program, symbol, ref))
   )
     return null;
   const implemented = instancesOf(state, symbol);
@@ -327,22 +332,22 @@ function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'ext
 /** Returns an interface's implementations (classes, object literals, factory results), or else a value built from its bases and members. */
 function interfaceValue(state: InterpreterState, symbol: TypeSymbol, depth: number): Value {
   const fact = state.program.interfaceFact(symbol.file, symbol.name);
-  const made = (): Value => madeObjects(state, symbol, fact?.members ?? []);
+  const factoryObjects = (): Value => objectImplementations(state, symbol, fact?.members ?? []);
   const implemented = instancesOf(state, symbol);
   // A factory may implement the interface as well as a class: `isLoud ? createVoice() : new Silence()`.
-  if (implemented.kind !== 'unknown') return union(implemented, made());
+  if (implemented.kind !== 'unknown') return union(implemented, factoryObjects());
   const bases = (fact?.bases ?? []).map((base) => typeValue(state, symbol.file, base, depth + 1));
-  const own = (): Value =>
+  const declaredMembers = (): Value =>
     fact === undefined
       ? UNKNOWN
       : objectType(state, symbol.file, { kind: 'object', name: symbol.name, args: [], members: fact.members }, depth);
   const objects = bases.some((base) => base.kind === 'external' && !state.catalog.isForeign(base.module))
     ? UNKNOWN
-    : made();
-  if (objects.kind !== 'unknown') return withFields(objects, own());
+    : factoryObjects();
+  if (objects.kind !== 'unknown') return withFields(objects, declaredMembers());
   return bases.some((base) => base.kind !== 'unknown')
-    ? union(...bases.flatMap(alternatives).map((base) => withMembers(base, own())))
-    : own();
+    ? union(...bases.flatMap(alternatives).map((base) => withMembers(base, declaredMembers())))
+    : declaredMembers();
 }
 
 /** Returns a base type's value with the members that an interface adds: `interface SignedIn extends Context { orders: Orders }`. */
@@ -368,7 +373,7 @@ export function filledByType(state: InterpreterState, file: string, value: Value
   if (
     value.kind !== 'object' ||
     type === null ||
-    (value.fields.size > 0 && ![...value.fields.values()].some(saysNothing))
+    (value.fields.size > 0 && ![...value.fields.values()].some(isPlainUnknown))
   )
     return value;
   const declared = typeValue(state, file, type);
@@ -385,14 +390,16 @@ export function filledByType(state: InterpreterState, file: string, value: Value
 function withFields(objects: Value, declared: Value): Value {
   for (const each of alternatives(objects)) {
     if (each.kind !== 'object' || declared.kind !== 'object') continue;
-    const open = [...declared.fields].filter(([name]) => each.fields.size === 0 || saysNothing(each.fields.get(name)));
-    for (const [name, field] of open) each.fields.set(name, field);
+    const missing = [...declared.fields].filter(
+      ([name]) => each.fields.size === 0 || isPlainUnknown(each.fields.get(name)),
+    );
+    for (const [name, field] of missing) each.fields.set(name, field);
   }
   return objects;
 }
 
 /** Whether a value exists but is unknown, and comes from no package. */
-export function saysNothing(value: Value | undefined): boolean {
+export function isPlainUnknown(value: Value | undefined): boolean {
   return value?.kind === 'unknown' && value.foreign === undefined;
 }
 
@@ -422,9 +429,9 @@ export function withTypeArgs(
   for (const [name, path] of Object.entries(typed)) {
     const { argument, property } = typeof path === 'number' ? { argument: path, property: null } : path;
     const whole = typeValue(state, file, args[argument] ?? null, depth + 1);
-    const told = property === null ? whole : memberOf(state, file, whole, property);
-    if (name !== '' && told.kind !== 'unknown') extra.set(name, told);
-    if (name === '' && told.kind === 'object') for (const [own, field] of told.fields) extra.set(own, field); // `''`: add all its members
+    const declared = property === null ? whole : memberOf(state, file, whole, property);
+    if (name !== '' && declared.kind !== 'unknown') extra.set(name, declared);
+    if (name === '' && declared.kind === 'object') for (const [own, field] of declared.fields) extra.set(own, field); // `''`: add all its members
   }
   return extra.size === 0 ? value : { ...value, extra };
 }

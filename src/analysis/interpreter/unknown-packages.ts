@@ -47,7 +47,7 @@ export function isPublishByName(names: readonly string[], call: string): boolean
  * Whether a call on an export named exactly like a bus (`Util.Kafka`, not one word of several) may publish: `Kafka.proceed(…)`.
  * If its result is unused and it does not receive, query or set up, it can only be sending a message.
  */
-export function isOfBus(exported: string, call: string): boolean {
+export function mayPublishOnBusExport(exported: string, call: string): boolean {
   const name = exported.slice(exported.lastIndexOf('.') + 1);
   return BUS_PACKAGE_WORD.test(name.toLowerCase()) && !BUS_UPKEEP_METHOD.test(call);
 }

@@ -42,8 +42,8 @@ export function pushUnreadCall(
   { call: { fact, method }, module, name }: Callee & { readonly call: Call },
 ): boolean {
   const specifier = unreadSpecifier(state, module);
-  const isOfData = method !== null && BUILT_IN_PROTOTYPES.some((prototype) => method in prototype);
-  if (specifier === undefined || (isOfData && !fact.waited)) return false;
+  const isBuiltInMethod = method !== null && BUILT_IN_PROTOTYPES.some((prototype) => method in prototype);
+  if (specifier === undefined || (isBuiltInMethod && !fact.waited)) return false;
   frame.nodes.push({
     kind: 'doubt',
     may: 'write',

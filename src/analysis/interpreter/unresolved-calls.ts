@@ -35,8 +35,8 @@ export function noteLeftOut(
   { call, followed }: { readonly call: Call; readonly followed: readonly Value[] },
 ): void {
   const { method, fact } = call;
-  const others = classesLeftOut(followed);
-  if (method === null || others.length === 0 || !(fact.waited || fact.discarded)) return;
+  const skipped = classesLeftOut(followed);
+  if (method === null || skipped.length === 0 || !(fact.waited || fact.discarded)) return;
   const codeOf = (ref: ClassRef): FunctionFact[] => {
     const found = methodOf(state, ref, method);
     return found === null ? [] : [state.program.functionFact(found.file, found.id)];
@@ -45,7 +45,7 @@ export function noteLeftOut(
   pushLeftOut(
     frame,
     call,
-    [...new Set(others.flatMap(codeOf))].filter((code) => !seen.has(code)),
+    [...new Set(skipped.flatMap(codeOf))].filter((code) => !seen.has(code)),
   );
 }
 
@@ -75,13 +75,19 @@ export function noteUnknownSql(frame: Frame, call: Call): void {
   pushDoubt(frame, call, 'write', call.method ?? 'query');
 }
 
-/** Adds a possible write or publish, displayed as `name(…)`. With `isTold`, it is reported even if no write is near. */
-export function pushDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], name: string, isTold = false): void {
+/** Adds a possible write or publish, displayed as `name(…)`. With `isAlwaysReported`, it is reported even if no write is near. */
+export function pushDoubt(
+  frame: Frame,
+  call: Call,
+  may: DoubtEffect['may'],
+  name: string,
+  isAlwaysReported = false,
+): void {
   const { line, awaited } = call.fact;
   frame.nodes.push({
     kind: 'doubt',
     may,
-    isTold,
+    isTold: isAlwaysReported,
     text: `${name}(…)`,
     span: spanOf(frame.file, call.fact),
     line,

@@ -1,7 +1,7 @@
 import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
 import type { PublishEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
-import { isWellStored } from '../models/bus/relays.js';
+import { isStoredAtomically } from '../models/bus/relays.js';
 import { findBookkeepingRule, findObservedRule, findProgressRule, isOfInterceptor } from './bookkeeping.js';
 import { areOfTwoServices } from './stack-depth.js';
 import { isOtherTask } from './tasks.js';
@@ -46,7 +46,7 @@ export function relatedPairs(
 
 /** Whether a write and a publish are related as far as the structure of the code tells. */
 function isRelated(pair: Pair): boolean {
-  return !isWellStored(pair) && !isOfInterceptor(pair) && !areOfTwoServices(pair) && !isOtherTask(pair);
+  return !isStoredAtomically(pair) && !isOfInterceptor(pair) && !areOfTwoServices(pair) && !isOtherTask(pair);
 }
 
 /** The publishes that would have to do with one of these writes, if a path joined them. */

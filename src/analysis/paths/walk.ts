@@ -13,8 +13,8 @@ import {
 } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import { OUTBOX_RELAY, OUTBOX_WAKE_UP, STATUS_COLUMN } from '../heuristics/outboxes.js';
-import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../models/bus/relays.js';
-import { asAnswered, asHeard } from '../models/bus/replies.js';
+import { eventIn, findRelayMark, isWakeUpSignal, isSentToRelay, type RelayMark } from '../models/bus/relays.js';
+import { asAnswered, classifyByReplyUse } from '../models/bus/replies.js';
 import { classifyRetry } from '../models/bus/retries.js';
 import type { Around } from './around.js';
 import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
@@ -75,10 +75,11 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
   const { disabledHeuristics } = around;
   for (const publish of walker.publishes)
-    if (isStored && (isEmptySignal(publish) || isSentToRelay(publish, disabledHeuristics))) walker.relayed.add(publish);
+    if (isStored && (isWakeUpSignal(publish) || isSentToRelay(publish, disabledHeuristics)))
+      walker.relayed.add(publish);
   // An event of which the outbox says that it was sent is in there, should the code not get as far as to publish it.
   const isSafe = (publish: Occurrence<PublishEffect>): boolean =>
-    walker.stored.has(publish) || walker.marked.get(publish) === 'known' || (isStored && isEmptySignal(publish));
+    walker.stored.has(publish) || walker.marked.get(publish) === 'known' || (isStored && isWakeUpSignal(publish));
   const findRelayRule = (publish: Occurrence<PublishEffect>): HeuristicId | undefined => {
     if (walker.marked.has(publish)) return OUTBOX_RELAY.id;
     return isStored && isSentToRelay(publish, disabledHeuristics) ? OUTBOX_WAKE_UP.id : undefined;
@@ -116,7 +117,7 @@ class Walker {
   readonly stores: Occurrence<StoreEffect>[] = [];
   readonly relayed = new Set<Occurrence<PublishEffect>>();
   /** Those of which a row of an outbox says afterwards that they were sent. */
-  readonly marked = new Map<Occurrence<PublishEffect>, Mark>();
+  readonly marked = new Map<Occurrence<PublishEffect>, RelayMark>();
   /** Those that are not paired with some write because a rule by name takes them for a relay's. */
   readonly assumedRelay = new Map<Occurrence<PublishEffect>, HeuristicId>();
   readonly stored = new Set<Occurrence<PublishEffect>>();
@@ -335,7 +336,7 @@ class Walker {
     this.writes.push(occurrence);
     for (const publish of state.publishes.keys) {
       // A loop over rows that publishes each, and marks it then or all of them behind the loop, is a relay at work.
-      const mark = findMark(this.around, occurrence, publish);
+      const mark = findRelayMark(this.around, occurrence, publish);
       const isOfRelay =
         mark !== null ||
         (effect.target !== null &&
@@ -368,7 +369,7 @@ class Walker {
   }
 
   /** Without a mark in an outbox, it is a loop that changes the rows that it publishes. */
-  private noteRelay(publish: Occurrence<PublishEffect>, mark: Mark | null): void {
+  private noteRelay(publish: Occurrence<PublishEffect>, mark: RelayMark | null): void {
     this.relayed.add(publish);
     if (mark !== 'known') this.assumedRelay.set(publish, mark === 'assumed' ? OUTBOX_RELAY.id : STATUS_COLUMN.id);
   }
@@ -384,7 +385,10 @@ class Walker {
   }
 
   private publish(published: PublishEffect, state: State, context: Context): State | null {
-    const heard = classifyRetry(asHeard(published, context.stack, this.around.disabledHeuristics), context.stack);
+    const heard = classifyRetry(
+      classifyByReplyUse(published, context.stack, this.around.disabledHeuristics),
+      context.stack,
+    );
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const captured = capturedBy(effect, context);
@@ -412,7 +416,9 @@ class Walker {
       if (context.beforeFailure?.has(write) === true && write.stack !== context.stack && !isOfFailure(write)) continue;
       // A relay that deletes the events before it publishes them loses what it does not get to.
       const mark =
-        write.effect.takesOut === true && status.kind === 'committed' ? null : findMark(this.around, write, occurrence);
+        write.effect.takesOut === true && status.kind === 'committed'
+          ? null
+          : findRelayMark(this.around, write, occurrence);
       if (mark !== null) this.noteRelay(occurrence, mark);
       else if (status.kind === 'pending' && status.transaction === waitsFor?.transaction)
         this.join({

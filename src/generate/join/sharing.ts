@@ -7,7 +7,7 @@ import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
 import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { findSites, type Site } from './sites.js';
-import { findImportingServices, loads, peersOf } from '../../rewrite/typescript/trace/peers.js';
+import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/trace/peers.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */
@@ -57,7 +57,7 @@ function hasPartner(code: Code, sites: readonly Site[]): boolean {
   return peersOf(code).some(
     (peer) =>
       (peer.context.service.root !== '.' && sourcesOf(peer).some(({ file }) => files.has(file))) ||
-      (loads(code, peer.context.service) && findSites(peer).length === 0),
+      (importsService(code, peer.context.service) && findSites(peer).length === 0),
   );
 }
 

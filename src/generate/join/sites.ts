@@ -6,7 +6,7 @@ import { calledBy, endsOf } from '../../rewrite/typescript/trace/origins.js';
 import { choosePool } from '../../rewrite/typescript/trace/pool-choice.js';
 import type { PoolInstance } from '../../rewrite/typescript/trace/pool-instances.js';
 import {
-  hasOwnName,
+  isNamedConnection,
   nameOf,
   returnsPromise,
   tokenOf,
@@ -76,7 +76,7 @@ export function toSite(code: Code, node: Maker): Site | null {
   const token = tokenOf(code, node);
   if (token !== null) {
     const text = hasOldTypeorm(code.context.workspace, code.context.service) ? forOldTypeorm(token.text) : token.text;
-    return hasOwnName(node) ? null : { kind: 'module', node, token: { ...token, text } };
+    return isNamedConnection(node) ? null : { kind: 'module', node, token: { ...token, text } };
   }
   if (returnsPromise(code, node)) return toPromiseSite(node);
   if (!ts.isCallExpression(node) || nameOf(code, node) !== 'mongoose:connect') return { kind: 'value', node };

@@ -7,10 +7,10 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { isReplaced } from '../../symbols/assignments.js';
 
 /** Batched publishes, keyed by the initializer of the variable that holds the batch. */
-const heldBy = new WeakMap<Expression, WeakSet<Node>>();
+const publishesByBatch = new WeakMap<Expression, WeakSet<Node>>();
 
 /** Returns the initializer of the variable that the call is made on, which identifies the batch. */
-function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
+function batchOf({ scope }: Frame, { receiver }: Call): Expression | null {
   return receiver?.kind === 'name' ? definitionOf(scope, receiver.name) : null;
 }
 
@@ -21,18 +21,19 @@ export function holdMessages(
   call: Call,
   publishes: readonly Node[],
 ): void {
-  const holder = holderOf(frame, call);
+  const holder = batchOf(frame, call);
   if (holder === null || call.receiver?.kind !== 'name' || isReplaced(program.facts(frame.file), call.receiver.name))
     return;
-  for (const publish of publishes) heldBy.set(holder, (heldBy.get(holder) ?? new WeakSet<Node>()).add(publish));
+  for (const publish of publishes)
+    publishesByBatch.set(holder, (publishesByBatch.get(holder) ?? new WeakSet<Node>()).add(publish));
 }
 
 /** Moves batched publishes to the call that sends them, with loops and branches that contain nothing else. Others stay in place. */
 export function sendHeld(frame: Frame, call: Call): void {
-  const holder = holderOf(frame, call);
-  const held = holder === null ? undefined : heldBy.get(holder);
+  const holder = batchOf(frame, call);
+  const held = holder === null ? undefined : publishesByBatch.get(holder);
   if (holder === null || held === undefined) return;
-  heldBy.delete(holder);
+  publishesByBatch.delete(holder);
   const leavesOf = (node: Node): readonly Node[] =>
     node.kind === 'loop' || node.kind === 'choice' || node.kind === 'inline'
       ? childrenOf(node).flat().flatMap(leavesOf)

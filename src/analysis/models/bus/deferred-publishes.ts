@@ -12,16 +12,16 @@ import { functionKey, spanOf } from '../../symbols/keys.js';
 import { busState } from './state.js';
 
 /** A function that runs later and publishes the contents of a list. */
-interface Teller {
+interface DeferredPublisher {
   readonly value: FunctionValue;
   /** True if it runs at the end of the request that owns the list; false if a timer runs it. */
-  readonly isBehind: boolean;
+  readonly isAtRequestEnd: boolean;
 }
 
 /** The deferred publisher of each `KeptList`, a list that outlives a call, as in a field or a module variable. */
-export type Tellers = ReadonlyMap<KeptList, Teller>;
+export type DeferredPublishers = ReadonlyMap<KeptList, DeferredPublisher>;
 
-interface Ran {
+interface Summarized {
   readonly value: FunctionValue;
   readonly summary: Summary;
 }
@@ -39,12 +39,12 @@ export function withLateSend(pair: Pair): Pair {
 }
 
 /** Records a timer's callbacks and the function that starts the timer, since their effects may occur at any time. */
-export function noteTimed(state: InterpreterState, { home }: Frame, { args: [given] }: Call): void {
+export function noteTimed(state: InterpreterState, { home }: Frame, { args: [callback] }: Call): void {
   const { timed } = busState(state);
   const { program } = state;
   const setter = program.functionAt(home.span);
   if (setter !== undefined) timed.add(functionKey(home.file, setter.id));
-  for (const value of given === undefined ? [] : alternatives(given))
+  for (const value of callback === undefined ? [] : alternatives(callback))
     if (value.kind === 'function') timed.add(functionKey(value.file, value.id));
 }
 
@@ -55,36 +55,41 @@ export function noteTimed(state: InterpreterState, { home }: Frame, { args: [giv
  */
 export function findDeferredPublishers(
   state: InterpreterState,
-  functions: readonly Ran[],
+  functions: readonly Summarized[],
   { isTimed, isAtEnd }: Readonly<Record<'isTimed' | 'isAtEnd', (fn: FunctionValue) => boolean>>,
-): Tellers {
-  const tellers = new Map<KeptList, Teller>();
+): DeferredPublishers {
+  const publishers = new Map<KeptList, DeferredPublisher>();
   for (const {
     value,
     summary: { nodes, lists },
   } of functions) {
-    const isOwn = (list: KeptList): boolean =>
+    const fillsItself = (list: KeptList): boolean =>
       lists?.puts.some((put) => put.list === list && put.values.length > 0) === true;
     const key = functionKey(value.file, value.id);
     const endsRequest = lists !== undefined && (state.runAtEnd.has(key) || isAtEnd(value));
     const filled = [...(lists?.reads.keys() ?? [])].filter(
       (list) =>
-        (list.isEmptied || list.isOfRequest || endsRequest) && isFilled(list) && !tellers.has(list) && !isOwn(list),
+        (list.isEmptied || list.isOfRequest || endsRequest) &&
+        isFilled(list) &&
+        !publishers.has(list) &&
+        !fillsItself(list),
     );
     const kinds = kindsIn(nodes);
     if (filled.length === 0 || !hasKind(kinds, 'publish') || hasKind(kinds, 'write')) continue;
     const isLater = busState(state).timed.has(key) || isTimed(value);
     for (const list of filled)
       if (endsRequest || (list.isOfRequest ? state.handlers.has(key) : isLater))
-        tellers.set(list, { value, isBehind: endsRequest || list.isOfRequest });
+        publishers.set(list, { value, isAtRequestEnd: endsRequest || list.isOfRequest });
   }
-  return tellers;
+  return publishers;
 }
 
 /** Whether a function adds to a list that is published later. */
 export function addsToDeferredList(state: InterpreterState, { lists }: Summary): boolean {
-  const { tellers } = busState(state);
-  return lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && tellers.has(list));
+  const { deferredPublishers } = busState(state);
+  return (
+    lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && deferredPublishers.has(list))
+  );
 }
 
 /** Adds the later publish of the items that a call puts into a list. The items stay if the caller fails, so a timer's publish counts as made here. */
@@ -95,32 +100,36 @@ export function pushDeferredPublish(
   { args, fact }: Pick<Call, 'args' | 'fact'>,
 ): void {
   const kept = listOf(state.lists, list);
-  const teller = kept === undefined ? undefined : busState(state).tellers.get(kept);
+  const deferred = kept === undefined ? undefined : busState(state).deferredPublishers.get(kept);
   // Items added in a `catch` are messages whose direct send has failed.
-  if (kept === undefined || teller === undefined || isCaught(frame.scope)) return;
-  const { value, isBehind } = teller;
-  const own = state.program.functionFact(value.file, value.id);
-  const ref = functionRef(state, value.file, own);
+  if (kept === undefined || deferred === undefined || isCaught(frame.scope)) return;
+  const { value, isAtRequestEnd } = deferred;
+  const publisherFact = state.program.functionFact(value.file, value.id);
+  const ref = functionRef(state, value.file, publisherFact);
   // Summarize the publisher with these items in the list. `apart` keeps that change out of the current run.
   const body = apart(state.lists, (): readonly Node[] => {
     putInto(state.lists, { kind: 'array', items: kept.items }, args);
     return summarizeFunction(state, {
       value,
       args: state.handlers.get(functionKey(value.file, value.id)) ?? [],
-      home: homeOf(state, value.file, own),
+      home: homeOf(state, value.file, publisherFact),
       isEntry: true,
     }).nodes;
   });
-  pushLater(frame, fact, { ref, body, isBehind });
+  pushLater(frame, fact, { ref, body, isBehind: isAtRequestEnd });
 }
 
 /** Adds a deferred function's effects at the call site that schedules it. */
 export function pushLater(
   frame: Frame,
   fact: Call['fact'],
-  { ref, body, isBehind }: { readonly ref: FunctionRef; readonly body: readonly Node[]; readonly isBehind: boolean },
+  {
+    ref,
+    body,
+    isBehind: isAtRequestEnd,
+  }: { readonly ref: FunctionRef; readonly body: readonly Node[]; readonly isBehind: boolean },
 ): void {
-  const told: Node = {
+  const callNode: Node = {
     kind: 'call',
     span: spanOf(frame.file, fact),
     line: fact.line,
@@ -130,13 +139,13 @@ export function pushLater(
     detached: true,
     body,
     isGuess: false,
-    bus: isBehind ? 'the framework' : 'a timer',
+    bus: isAtRequestEnd ? 'the framework' : 'a timer',
     args: [],
   };
-  if (isBehind) sentAtEnd.add(told);
+  if (isAtRequestEnd) sentAtEnd.add(callNode);
   frame.nodes.push({
     kind: 'unawaited',
     until: null,
-    body: isBehind ? [{ kind: 'deferred', body: [told], transaction: NO_TRANSACTION }] : [told],
+    body: isAtRequestEnd ? [{ kind: 'deferred', body: [callNode], transaction: NO_TRANSACTION }] : [callNode],
   });
 }

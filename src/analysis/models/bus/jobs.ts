@@ -13,24 +13,24 @@ export function jobTransaction(
   call: Pick<Call, 'args'>,
   property: string,
 ): TransactionRef | undefined {
-  const given = call.args
+  const optionValues = call.args
     .flatMap(alternatives)
     .flatMap((value) => (value.kind === 'object' ? (value.fields.get(property) ?? []) : []));
-  return given
+  return optionValues
     .flatMap(alternatives)
-    .map((value) => transactionBehind(state, value))
+    .map((value) => transactionUsedBy(state, value))
     .find((ref) => ref !== undefined);
 }
 
-function transactionBehind(state: InterpreterState, value: Value): TransactionRef | undefined {
+function transactionUsedBy(state: InterpreterState, value: Value): TransactionRef | undefined {
   if (value.kind === 'external' || value.kind === 'instance')
     return value.transaction.kind === 'none' ? undefined : value.transaction;
-  if (value.kind === 'method') return transactionBehind(state, value.object);
+  if (value.kind === 'method') return transactionUsedBy(state, value.object);
   if (value.kind === 'function') return handleUsedBy(state, value);
   if (value.kind !== 'object') return undefined;
   return [...value.fields.values()]
     .flatMap(alternatives)
-    .map((field) => (field.kind === 'object' ? undefined : transactionBehind(state, field)))
+    .map((field) => (field.kind === 'object' ? undefined : transactionUsedBy(state, field)))
     .find((ref) => ref !== undefined);
 }
 
@@ -82,9 +82,9 @@ export function pushJob(
 
 /** Returns the job's task name: the literal in `add_job('send_mail', …)`, or the value bound to `$1` in `add_job($1, …)`. */
 function taskOf({ name }: JobFunction, sql: string, { args }: Call): string | null {
-  const behind = sql.slice(sql.toLowerCase().indexOf(name) + name.length);
+  const afterName = sql.slice(sql.toLowerCase().indexOf(name) + name.length);
   const [, literal, parameter] =
-    /^["`]?\s*\(\s*(?:identifier\s*(?::=|=>)\s*)?(?:'?([\w.:-]+)'?|\$(\d+))/.exec(behind) ?? [];
+    /^["`]?\s*\(\s*(?:identifier\s*(?::=|=>)\s*)?(?:'?([\w.:-]+)'?|\$(\d+))/.exec(afterName) ?? [];
   if (parameter === undefined) return literal ?? null;
   const values = args.find((arg) => arg.kind === 'array');
   const value = values?.kind === 'array' ? values.items[Number(parameter) - 1] : undefined;

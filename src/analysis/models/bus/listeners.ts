@@ -10,9 +10,9 @@ export interface InProcessListener {
   readonly listener: string; // a function's key, `UNKNOWN_LISTENER`, or a file name plus `RESOLVER`
 }
 
-export function addListener(state: InterpreterState, heard: InProcessListener): void {
+export function addListener(state: InterpreterState, entry: InProcessListener): void {
   const { listeners } = busState(state);
-  listeners.set([heard.bus, heard.destination, heard.emitter[0], heard.listener].join('\0'), heard);
+  listeners.set([entry.bus, entry.destination, entry.emitter[0], entry.listener].join('\0'), entry);
 }
 
 /** Stands for a listener that could not be resolved. */

@@ -5,9 +5,9 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { pushPublish } from './publishes.js';
 
 /** An argument's value, and its expression if that is at the call site. */
-interface Part {
+interface Argument {
   readonly value: Value;
-  readonly written: Expression | null;
+  readonly expression: Expression | null;
 }
 
 /** Adds the publishes of a call that takes command names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
@@ -16,13 +16,13 @@ export function pushNamedCommands(state: InterpreterState, frame: Frame, receive
   // `spelled` lists the methods that take command names.
   if (state.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;
   for (const [name, ...parts] of commandsIn(
-    call.args.map((value, index) => ({ value, written: call.fact.args[index] ?? null })),
+    call.args.map((value, index) => ({ value, expression: call.fact.args[index] ?? null })),
   )) {
     const method = name?.value.kind === 'string' ? name.value.value.toLowerCase() : '';
     const matcher = state.catalog.effect(type, method)?.matcher;
     if (matcher === undefined || !('bus' in matcher)) continue;
-    const { start, end } = name?.written ?? call.fact;
-    const args = parts.map(({ written }) => written ?? { kind: 'other' as const, parts: [], start, end });
+    const { start, end } = name?.expression ?? call.fact;
+    const args = parts.map(({ expression }) => expression ?? { kind: 'other' as const, parts: [], start, end });
     pushPublish(state, frame, matcher, receiver, {
       ...call,
       method,
@@ -33,7 +33,7 @@ export function pushNamedCommands(state: InterpreterState, frame: Frame, receive
 }
 
 /** Splits arguments into commands, name first. Accepts `'publish', a, b`, `['publish', a, b]` and a list of such lists. */
-function commandsIn(parts: readonly Part[]): readonly (readonly Part[])[] {
+function commandsIn(parts: readonly Argument[]): readonly (readonly Argument[])[] {
   const [first, second, ...others] = parts;
   if (first === undefined) return [];
   if (first.value.kind === 'string')
@@ -44,8 +44,9 @@ function commandsIn(parts: readonly Part[]): readonly (readonly Part[])[] {
     : items.map(itemsOf).filter(([name]) => name?.value.kind === 'string');
 }
 
-function itemsOf({ value, written }: Part): readonly Part[] {
+function itemsOf({ value, expression }: Argument): readonly Argument[] {
   if (value.kind !== 'array') return [];
-  const items = written?.kind === 'array' && written.items.every(({ kind }) => kind !== 'spread') ? written.items : [];
-  return value.items.map((item, index) => ({ value: item, written: items[index] ?? null }));
+  const items =
+    expression?.kind === 'array' && expression.items.every(({ kind }) => kind !== 'spread') ? expression.items : [];
+  return value.items.map((item, index) => ({ value: item, expression: items[index] ?? null }));
 }

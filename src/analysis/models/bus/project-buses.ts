@@ -43,7 +43,7 @@ interface OwnBus {
 }
 
 /** The roles of the variables in a bus's publish function, or in a helper that it calls. */
-interface Names {
+interface Roles {
   /** The function's parameters. */
   readonly own: readonly string[];
   /** The source of each variable that holds an argument, a stored value or one of their items: `for (const event of events)`. */
@@ -64,7 +64,7 @@ export function eventSource(facts: FileFacts, fact: FunctionFact): EventSource |
 }
 
 /** Returns the call with its arguments reduced to what is published: those up to the event, or the list of events in an argument or in the bus. */
-export function toldBy(
+export function publishedArguments(
   state: InterpreterState,
   frame: Frame,
   { parameter, path }: EventSource,
@@ -89,7 +89,7 @@ export function toldBy(
 function ownBus(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   const seen = known.get(fact);
   if (seen !== undefined) return seen;
-  const bus = find(facts, fact);
+  const bus = findDeliveries(facts, fact);
   known.set(fact, bus);
   for (const delivery of bus?.deliveries.keys() ?? [])
     if (bus !== null && !owners.has(delivery)) owners.set(delivery, { bus, fact });
@@ -133,40 +133,40 @@ function hasBusName({ classes }: FileFacts, { name, classId }: FunctionFact): bo
 }
 
 /** Searches a function, its closures and its helpers for deliveries: calls that pass an event to a listener. Null if there are none. */
-function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
+function findDeliveries(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   if (!hasBusName(facts, fact)) return null;
   const seen = new Set<FunctionFact>([fact]);
   let found: EventSource | null = null;
   const deliveries = new Map<Expression, readonly (string | undefined)[]>();
-  const lookLater = (args: readonly Expression[], names: Names): void => {
+  const scanClosures = (args: readonly Expression[], names: Roles): void => {
     for (const arg of args) {
       const later = arg.kind === 'function' ? facts.functions[arg.id] : undefined;
       if (later === undefined || seen.has(later)) continue;
       seen.add(later);
-      look(later.body, names);
+      scan(later.body, names);
     }
   };
-  const asked = new Set<string>();
-  const lookInto = (helper: FunctionFact, names: Names): void => {
+  const scannedHelpers = new Set<string>();
+  const scanHelper = (helper: FunctionFact, names: Roles): void => {
     const key = helperKey(helper, names);
-    if (asked.has(key)) return;
-    asked.add(key);
-    look(helper.body, names);
+    if (scannedHelpers.has(key)) return;
+    scannedHelpers.add(key);
+    scan(helper.body, names);
   };
-  const look = (steps: readonly Step[], names: Names): void => {
+  const scan = (steps: readonly Step[], names: Roles): void => {
     const { own, given, listeners } = names;
     for (const step of allSteps(steps)) {
-      nameParts(step, names);
+      recordRoles(step, names);
       // `const next = (index) => (index < middlewares.length ? … : this.deliver(event))`
-      if (step.kind === 'declare' && step.value !== null) lookLater([step.value], names);
+      if (step.kind === 'declare' && step.value !== null) scanClosures([step.value], names);
     }
     visitSteps(steps, (e) => {
       // `new Promise((resolve) => resolve(listener.handle(event)))`
-      if (e.kind === 'new') lookLater(e.args, names);
+      if (e.kind === 'new') scanClosures(e.args, names);
       if (e.kind !== 'call') return;
-      for (const { event, source, body } of givenEvents(facts, e, given)) {
+      for (const { event, source, body } of eventCallbacks(facts, e, given)) {
         given.set(event, source);
-        look(body, names);
+        scan(body, names);
       }
       const innermost = innermostOf(facts, e);
       if (innermost !== null && !seen.has(innermost)) {
@@ -175,25 +175,25 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
           for (const name of boundNames(binding))
             given.set(name, { parameter: Math.min(index, fact.parameters.length - 1), path: [] });
         });
-        look(innermost.body, names);
+        scan(innermost.body, names);
       }
-      for (const listener of givenItems(facts, e, own)) {
+      for (const listener of ownListCallbacks(facts, e, own)) {
         const [first] = listener.parameters;
         for (const name of first === undefined ? [] : boundNames(first.binding))
           addItem(name, e.callee.kind === 'member' ? e.callee.object : e.callee, names);
         seen.add(listener);
-        look(listener.body, names);
+        scan(listener.body, names);
       }
       // `setImmediate(() => listener.handle(event))`
-      lookLater(e.args, names);
+      scanClosures(e.args, names);
       const helper = helperOf(facts, fact, e.callee);
       // A helper that is itself a bus receives each item of a list.
       const isBus =
         BUS_METHOD.test(helper?.name ?? '') &&
         !passesEventAndListener(e.args, names) &&
         e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
-      if (helper !== undefined && !isBus && !seen.has(helper)) lookInto(helper, namesIn(helper, e.args, names));
-      if (!hears(facts, fact, e, listeners)) return;
+      if (helper !== undefined && !isBus && !seen.has(helper)) scanHelper(helper, namesIn(helper, e.args, names));
+      if (!callsListener(facts, fact, e, listeners)) return;
       const event = eventAmong(e.args, given);
       if (event === undefined) return;
       if (found === null || (found.parameter === null && event.source.parameter !== null)) found = event.source;
@@ -201,7 +201,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
     });
   };
   const parameters = fact.parameters.map(({ binding }) => boundNames(binding));
-  look(fact.body, {
+  scan(fact.body, {
     own: parameters.flat(),
     given: new Map(
       parameters.flatMap((each, parameter) => each.map((name) => [name, { parameter, path: [] }] as const)),
@@ -212,7 +212,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
 }
 
 /** Returns a key for a helper and its arguments: `deliver(event, listener)` may be called both directly and from the bus's queue. */
-function helperKey({ id }: FunctionFact, { given, listeners }: Names): string {
+function helperKey({ id }: FunctionFact, { given, listeners }: Roles): string {
   return [
     id,
     ...[...given].flatMap(([name, { parameter }]) => (parameter === null ? [] : [name])),
@@ -222,7 +222,7 @@ function helperKey({ id }: FunctionFact, { given, listeners }: Names): string {
 }
 
 /** Whether the arguments include both the bus's event and a listener: `dispatch(event, subscription)`. */
-function passesEventAndListener(args: readonly Expression[], { given, listeners }: Names): boolean {
+function passesEventAndListener(args: readonly Expression[], { given, listeners }: Roles): boolean {
   const isEvent = (arg: Expression): boolean => {
     const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
     return source?.parameter != null && source.path?.length === 0;
@@ -233,7 +233,7 @@ function passesEventAndListener(args: readonly Expression[], { given, listeners 
 /** Finds the event among a listener's arguments, also inside an object literal: `listener.handle({ name, data })`. */
 function eventAmong(
   args: readonly Expression[],
-  given: Names['given'],
+  given: Roles['given'],
 ): { readonly name: string; readonly source: EventSource } | undefined {
   const handed = args.flatMap((arg) =>
     arg.kind === 'object' ? arg.properties.map(({ value }) => value) : arg.kind === 'spread' ? [arg.of] : [arg],
@@ -249,7 +249,7 @@ function eventAmong(
 function namesOf(
   event: string,
   { parameter, path }: EventSource,
-  given: Names['given'],
+  given: Roles['given'],
 ): readonly (string | undefined)[] {
   if (parameter === null || path?.length !== 0) return [event];
   return Array.from(
@@ -259,7 +259,7 @@ function namesOf(
 }
 
 /** Records the roles of the variables that a statement declares: `for (const event of aggregate.events)`, `const events = this.queue`. */
-function nameParts(step: Step, names: Names): void {
+function recordRoles(step: Step, names: Roles): void {
   if (step.kind === 'loop' && step.binding !== null && step.over !== null)
     for (const name of boundNames(step.binding)) addItem(name, step.over, names);
   // `for (let at = 0; …) { const listener = this.listeners[at]; … }`
@@ -279,17 +279,17 @@ function nameParts(step: Step, names: Names): void {
 }
 
 /** Records a variable that iterates over a list: events passed to the bus, or the bus's own listeners or events. */
-function addItem(name: string, list: Expression, { own, given, listeners }: Names): void {
+function addItem(name: string, list: Expression, { own, given, listeners }: Roles): void {
   const source = sourceOf(list, given);
   if (source !== undefined && source.parameter !== null) given.set(name, { ...source, isItem: true });
-  else if (isOwn(list, own)) {
+  else if (isBusList(list, own)) {
     listeners.add(name);
     if (!given.has(name)) given.set(name, { parameter: null, path: source?.path ?? null, isItem: true });
   }
 }
 
 /** Traces an expression to a parameter or field of the bus. */
-function sourceOf(e: Expression, given: Names['given']): EventSource | undefined {
+function sourceOf(e: Expression, given: Roles['given']): EventSource | undefined {
   const of = (
     object: Expression,
     more: (path: readonly string[]) => readonly string[] | null,
@@ -345,8 +345,8 @@ function helperOf(
 }
 
 /** Maps a helper's parameters to the events and listeners passed as arguments. */
-function namesIn(helper: FunctionFact, args: readonly Expression[], { given, listeners }: Names): Names {
-  const inner: Names = {
+function namesIn(helper: FunctionFact, args: readonly Expression[], { given, listeners }: Roles): Roles {
+  const inner: Roles = {
     own: helper.parameters.flatMap(({ binding }) => boundNames(binding)),
     given: new Map(),
     listeners: new Set(),
@@ -371,10 +371,10 @@ function namesIn(helper: FunctionFact, args: readonly Expression[], { given, lis
 }
 
 /** Returns the callbacks that iterate over events passed to the bus: `events.forEach((event) => …)`. */
-function givenEvents(
+function eventCallbacks(
   facts: FileFacts,
   { callee, args }: Extract<Expression, { kind: 'call' }>,
-  given: Names['given'],
+  given: Roles['given'],
 ): readonly { readonly event: string; readonly source: EventSource; readonly body: readonly Step[] }[] {
   const source =
     callee.kind === 'member' && ITERATION_METHODS.has(callee.name) ? sourceOf(callee.object, given) : undefined;
@@ -400,29 +400,30 @@ function innermostOf(
 }
 
 /** Returns the callbacks that iterate over one of the bus's own lists: `this.listeners.forEach((listener) => …)`. */
-function givenItems(
+function ownListCallbacks(
   facts: FileFacts,
   { callee, args }: Extract<Expression, { kind: 'call' }>,
   parameters: readonly string[],
 ): readonly FunctionFact[] {
-  if (callee.kind !== 'member' || !ITERATION_METHODS.has(callee.name) || !isOwn(callee.object, parameters)) return [];
+  if (callee.kind !== 'member' || !ITERATION_METHODS.has(callee.name) || !isBusList(callee.object, parameters))
+    return [];
   return args.flatMap((arg) => (arg.kind === 'function' ? [facts.functions[arg.id] as FunctionFact] : []));
 }
 
 /** Whether a list belongs to the bus, and not to a parameter: `this.listeners`, but not `aggregate.events`. */
-function isOwn(list: Expression, parameters: readonly string[]): boolean {
+function isBusList(list: Expression, parameters: readonly string[]): boolean {
   if (list.kind === 'name') return !parameters.includes(list.name);
-  if (list.kind === 'member' || list.kind === 'index') return isOwn(list.object, parameters);
-  if (list.kind === 'call') return list.callee.kind === 'member' && isOwn(list.callee.object, parameters);
-  if (list.kind === 'choice') return isOwn(list.first, parameters);
-  if (list.kind === 'cast') return isOwn(list.of, parameters);
+  if (list.kind === 'member' || list.kind === 'index') return isBusList(list.object, parameters);
+  if (list.kind === 'call') return list.callee.kind === 'member' && isBusList(list.callee.object, parameters);
+  if (list.kind === 'choice') return isBusList(list.first, parameters);
+  if (list.kind === 'cast') return isBusList(list.of, parameters);
   // `[...(listeners[type] ?? [])]`
-  if (list.kind === 'array') return list.items[0]?.kind === 'spread' && isOwn(list.items[0].of, parameters);
+  if (list.kind === 'array') return list.items[0]?.kind === 'spread' && isBusList(list.items[0].of, parameters);
   return list.kind === 'this';
 }
 
 /** Whether a call invokes a listener: a list item, a wrapper of it, its handler method, a table entry, or a subject's `next`. */
-function hears(
+function callsListener(
   facts: FileFacts,
   bus: FunctionFact,
   { callee, args }: Extract<Expression, { kind: 'call' }>,

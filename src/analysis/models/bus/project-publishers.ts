@@ -11,8 +11,10 @@ export function callOwnPublisher(state: InterpreterState, frame: Frame, { throug
   const method = through?.calls[call.method as string]; // the custom publisher's method for this method of the bus
   if (through === undefined || method === undefined) return;
   // The adapter's `through` names the type (`on`) and the property (`member`) to which the project assigns its publisher.
-  for (const own of alternatives(extensionOf(state, { file: frame.file, type: through.on, name: through.member }))) {
-    const fn = own.kind === 'instance' ? memberValue(state, frame, own, method) : own;
+  for (const assigned of alternatives(
+    extensionOf(state, { file: frame.file, type: through.on, name: through.member }),
+  )) {
+    const fn = assigned.kind === 'instance' ? memberValue(state, frame, assigned, method) : assigned;
     if (fn.kind === 'function') invoke(state, frame, fn, call, false);
   }
 }

@@ -5,7 +5,7 @@ import { visitExpression } from '../../../ir/visit.js';
 import type { PublishEffect, TransactionRef } from '../../domain/effects.js';
 import { alternatives, mayVary, truthOf, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import { READ_ONLY_REQUEST, RETRY_NAME } from '../../heuristics/buses.js';
-import { argument, expressionAt, isGiven, textOf, textsOf } from '../../interpreter/arguments.js';
+import { argument, expressionAt, isArgumentPresent, textOf, textsOf } from '../../interpreter/arguments.js';
 import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import type { Call } from '../../interpreter/calls.js';
 import { isParameter } from '../../interpreter/constants.js';
@@ -13,7 +13,7 @@ import {
   definitionOf,
   isCaught,
   messageExpression,
-  parameterBehind,
+  sourceParameter,
   parameterValue,
   passedParameter,
 } from '../../interpreter/definitions.js';
@@ -23,9 +23,9 @@ import { spanOf } from '../../symbols/keys.js';
 import { isConfirmed } from './confirmations.js';
 import { emitterOf } from './emitters.js';
 import { jobTransaction } from './jobs.js';
-import { mayNote, takeNoted } from './recorded-events.js';
+import { mayRecordEvents, takeRecordedEvents } from './recorded-events.js';
 import { noteRelayed } from './relays.js';
-import { isAnswered, onlyAsks, promisesAnswer } from './replies.js';
+import { isAnswered, isReadOnlyRequest, promisesAnswer } from './replies.js';
 import { isNamedRetry, isReceivedBody, isRenamed } from './retries.js';
 import { hasFixedSettings } from './schedules.js';
 
@@ -47,43 +47,50 @@ export function pushPublish(
   call: Call,
 ): void {
   // Skip calls that reach no service: an SMS (`unless`), another URL (`only`), an aggregate that no publisher is connected to (`connectedBy`).
-  if (matcher.unless !== undefined && (isGiven(call, matcher.unless) || isNamed(frame, call, matcher.unless))) return;
+  if (
+    matcher.unless !== undefined &&
+    (isArgumentPresent(call, matcher.unless) || mentionsProperty(frame, call, matcher.unless))
+  )
+    return;
   if (matcher.only !== undefined && !matchesOnlyPattern(matcher.only, call)) return;
   if (matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
-  const isNoted = matcher.tellsNoted?.includes(call.method as string) === true; // `aggregate.commit()` publishes recorded events
-  if (isNoted && !mayNote(state, receiver)) return;
+  const sendsRecorded = matcher.tellsNoted?.includes(call.method as string) === true; // `aggregate.commit()` publishes recorded events
+  if (sendsRecorded && !mayRecordEvents(state, receiver)) return;
   const body = bodyOf(frame, matcher.message, call);
-  const parameter = body === null ? null : parameterBehind(frame.scope, body);
+  const parameter = body === null ? null : sourceParameter(frame.scope, body);
   noteRelayed(state, call.args);
   const value =
     typeof matcher.message === 'object' && 'of' in matcher.message ? UNKNOWN : argument(call, matcher.message);
   const passed = parameterValue(frame.scope, parameter);
   // An aggregate's recorded events go to the global bus.
-  const emitter = matcher.transport === 'in-process' && !isNoted ? emitterOf(state, receiver) : undefined;
+  const emitter = matcher.transport === 'in-process' && !sendsRecorded ? emitterOf(state, receiver) : undefined;
   const isSignal = matcher.effect === 'signal';
   // The destination that the receiver implies: its emitter, its class, or the queue or topic that it was created for.
-  const made = isSignal
+  const impliedDestination = isSignal
     ? (emitter?.[0] ?? null)
     : matcher.isOfClass === true
       ? classOf(state, receiver)
       : matcher.isForOne === undefined
         ? null
         : (receiver.token ?? receiver.target);
-  const texts = matcher.isForOne === 'first' && made !== null ? [made] : textsOf(call, matcher.destination);
+  const texts =
+    matcher.isForOne === 'first' && impliedDestination !== null
+      ? [impliedDestination]
+      : textsOf(call, matcher.destination);
   if (texts.some((text) => matcher.except?.includes(text) === true)) return;
-  const classes = classNames(state, isNoted ? takeNoted(state, receiver) : value);
+  const classes = classNames(state, sendsRecorded ? takeRecordedEvents(state, receiver) : value);
   const destinations =
     texts.length > 0
       ? texts
-      : made !== null
-        ? [made]
+      : impliedDestination !== null
+        ? [impliedDestination]
         : classes.length > 0
           ? classes
           : passed === null
             ? []
             : classNames(state, passed);
-  const isReply = matcher.effect === 'request'; // the call expects a reply
-  const isHook = matcher.transport === 'in-process' && takesPart(state, call);
+  const expectsReply = matcher.effect === 'request'; // the call expects a reply
+  const isHook = matcher.transport === 'in-process' && listenersJoinTransaction(state, call);
   const isScheduled =
     matcher.repeats !== undefined &&
     isSchedule(matcher.repeats, receiver, call) &&
@@ -95,8 +102,8 @@ export function pushPublish(
   const isReceived = isUnchanged || (hasReceivedBody && isNamedRetry(frame, call, state.disabledHeuristics));
   const isRetry = isReceived && isCaught(frame.scope);
   const isDropped = call.fact.discarded && !(matcher.isCall === true && call.fact.awaited);
-  const isUnheard = isDropped && !onlyAsks(destinations[0] ?? null, state.disabledHeuristics); // a command: the reply is ignored
-  const asks = setsReplyAddress(frame, matcher, call);
+  const isReplyIgnored = isDropped && !isReadOnlyRequest(destinations[0] ?? null, state.disabledHeuristics); // a command: the reply is ignored
+  const hasReplyAddress = setsReplyAddress(frame, matcher, call);
   const isCold = matcher.isCold === true && call.fact.taken !== true; // an observable that nobody subscribes to here
   const isUnsent = isCold && call.fact.discarded;
   const effect: PublishEffect = {
@@ -112,27 +119,27 @@ export function pushPublish(
     route,
     ...(isConfirmed(state.program.facts(frame.file), matcher, call) ? { isConfirmed: true } : {}),
     ...(isSignal ? { isSignal } : {}),
-    ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}),
+    ...(matcher.transport === 'in-process' && isSelfEmit(call) ? { isOfItself: true } : {}),
     isRequest:
       isHook ||
       isSignal ||
       isScheduled ||
       isRetry ||
       matcher.effect === 'dispatch' ||
-      (isReply && (!isUnheard || isUnsent)) ||
+      (expectsReply && (!isReplyIgnored || isUnsent)) ||
       goesToReplyAddress(frame, matcher, call) ||
-      asks ||
+      hasReplyAddress ||
       isAnswered(state, frame, matcher, call),
-    isCommand: isReply && isUnheard && !isUnsent,
-    ...(isReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),
-    ...(asks && promisesAnswer(state, frame, call) ? { givesReply: true } : {}),
+    isCommand: expectsReply && isReplyIgnored && !isUnsent,
+    ...(expectsReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),
+    ...(hasReplyAddress && promisesAnswer(state, frame, call) ? { givesReply: true } : {}),
     ...(isUnsent ? { isUnsent } : {}),
     ...(matcher.isFleeting === true ? { isFleeting: true } : {}),
     ...(isScheduled ? { isSchedule: true } : {}),
     ...(isRetry ? { isRetry } : {}),
     ...(isReceived ? { isReceived } : {}),
     ...(isReceived && !isUnchanged ? { heuristic: RETRY_NAME.id } : {}),
-    ...(isReply && isDropped && !isUnheard && !isUnsent ? { heuristic: READ_ONLY_REQUEST.id } : {}),
+    ...(expectsReply && isDropped && !isReplyIgnored && !isUnsent ? { heuristic: READ_ONLY_REQUEST.id } : {}),
     message: body === null ? null : messageExpression(frame.file, frame.scope, body),
     messageParameter: body === null ? null : passedParameter(state.program, frame.file, frame.scope, body),
     ...(body !== null && value.kind === 'string' ? { isConstant: true } : {}),
@@ -157,7 +164,7 @@ export function pushPublish(
 }
 
 /** Whether an object emits an event on itself, under a constant name that is not a variable: `this.emit('opened')`. */
-function isOfItself({
+function isSelfEmit({
   receiver,
   args: [name],
   fact: {
@@ -173,7 +180,7 @@ function classOf({ program }: InterpreterState, { heir }: ExternalValue): string
 }
 
 /** Whether any object literal in the arguments has the property: `send(new PublishCommand(merge({ PhoneNumber: to }, more)))`. */
-function isNamed({ scope }: Frame, { fact: { args } }: Call, path: ArgumentPath): boolean {
+function mentionsProperty({ scope }: Frame, { fact: { args } }: Call, path: ArgumentPath): boolean {
   if (typeof path === 'number') return false;
   let isThere = false;
   for (const arg of args) {
@@ -196,10 +203,10 @@ function isSchedule(
   { target }: ExternalValue,
   call: Call,
 ): boolean {
-  if (when !== undefined && (!isGiven(call, when) || mayBeNone(expressionAt(call, when)))) return false;
+  if (when !== undefined && (!isArgumentPresent(call, when) || mayBeNone(expressionAt(call, when)))) return false;
   if (by.length === 0) return target !== null;
   return by
-    .filter((path) => isGiven(call, path))
+    .filter((path) => isArgumentPresent(call, path))
     .every((path) => alternatives(argument(call, path)).every(({ kind }) => kind === 'string'));
 }
 
@@ -249,7 +256,7 @@ function bodyOf(frame: Frame, path: PublishMatcher['message'], call: Call): Expr
   return null;
 }
 
-/** Adds a publish on the project's own in-process bus; the last argument is the event. `isHook`: `takesPart` of the original call. */
+/** Adds a publish on the project's own in-process bus; the last argument is the event. `isHook`: `listenersJoinTransaction` of the original call. */
 export function pushOwnPublish(state: InterpreterState, frame: Frame, name: string, call: Call, isHook: boolean): void {
   frame.nodes.push({
     ...wrapperPublish(state, frame, 'in-process', name, call),
@@ -259,7 +266,7 @@ export function pushOwnPublish(state: InterpreterState, frame: Frame, name: stri
 }
 
 /** Whether listeners join the transaction and fail with it, as an awaited call passes a handle: `await emitter.emitAsync('placing', { manager })`. */
-export function takesPart(state: InterpreterState, { fact, args }: Call): boolean {
+export function listenersJoinTransaction(state: InterpreterState, { fact, args }: Call): boolean {
   return fact.awaited && args.some((arg) => holdsHandle(state, arg));
 }
 
@@ -287,8 +294,8 @@ export function pushWrapperPublish(
 }
 
 /** Adds a command for each class that a saga's operator returns: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
-export function pushCommands(state: InterpreterState, frame: Frame, bus: string, given: Value, call: Call): void {
-  for (const destination of classNames(state, given))
+export function pushCommands(state: InterpreterState, frame: Frame, bus: string, returned: Value, call: Call): void {
+  for (const destination of classNames(state, returned))
     frame.nodes.push({
       ...wrapperPublish(state, frame, 'in-process', bus, call),
       isRequest: true,

@@ -3,7 +3,7 @@ import { getOrMake } from '../../../core/memo.js';
 import type { FileFacts } from '../../../ir/facts.js';
 import { keepList, lookAt, ownItems, putInto, replaceList } from '../../domain/lists.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
-import { callWithOne, isCalledAnywhere, ownCall } from '../../interpreter/call-sites.js';
+import { instanceArgumentKey, isCalledAnywhere, thisCallKey } from '../../interpreter/call-sites.js';
 import type { Call } from '../../interpreter/calls.js';
 import { chainOf, externalBase } from '../../interpreter/class-hierarchy.js';
 import type { InterpreterState } from '../../interpreter/state.js';
@@ -32,37 +32,37 @@ export function noteEvent(
 const known = new WeakMap<Program, Map<string, boolean>>();
 
 /** Whether any code may record an event on this aggregate. If not, it has nothing to publish. */
-export function mayNote(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
+export function mayRecordEvents(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
   const names = state.catalog.type(`${module}:${type}`)?.notes; // the methods that record an event, such as `apply`
   if (heir === undefined || names === undefined) return true;
   const ofProgram = getOrMake(known, state.program, () => new Map<string, boolean>());
   const may = getOrMake(ofProgram, classKey(heir), () =>
-    names.some((name) => isGivenAny(state, { heir, of: `${module}:${type}` }, name)),
+    names.some((name) => isRecordedAnywhere(state, { heir, of: `${module}:${type}` }, name)),
   );
   return may || ownItems(state.lists, listOf(state, heir)).length > 0;
 }
 
 /** Whether the class, or a file that may use it, calls the recording method `name`. A file that names only other aggregates does not count. */
-function isGivenAny(
+function isRecordedAnywhere(
   state: InterpreterState,
   { heir, of }: { readonly heir: ClassRef; readonly of: string },
   name: string,
 ): boolean {
   const chain = chainOf(state, heir);
-  if (chain.some(({ file }) => isCalledAnywhere(state, ownCall(file, name)))) return true;
-  const isOfChain = (ref: ClassRef): boolean =>
+  if (chain.some(({ file }) => isCalledAnywhere(state, thisCallKey(file, name)))) return true;
+  const isRelated = (ref: ClassRef): boolean =>
     chain.some((own) => classKey(own) === classKey(ref)) ||
     chainOf(state, ref).some((own) => classKey(own) === classKey(heir));
   return [...state.program.files.values()].some((facts) => {
-    if (!isCalledAnywhere(state, callWithOne(facts.file, name))) return false;
+    if (!isCalledAnywhere(state, instanceArgumentKey(facts.file, name))) return false;
     const named = classesNamedIn(state.program, facts).filter(
-      (ref) => isOfChain(ref) || isOf(externalBase(state, ref), of),
+      (ref) => isRelated(ref) || hasType(externalBase(state, ref), of),
     );
-    return named.length === 0 || named.some(isOfChain);
+    return named.length === 0 || named.some(isRelated);
   });
 }
 
-function isOf(base: ExternalValue | null, type: string): boolean {
+function hasType(base: ExternalValue | null, type: string): boolean {
   return base !== null && `${base.module}:${base.type}` === type;
 }
 
@@ -76,7 +76,7 @@ function classesNamedIn(program: Program, { file, imports, classes }: FileFacts)
 }
 
 /** Returns and clears the events that an aggregate recorded in this run. */
-export function takeNoted(state: InterpreterState, { heir }: ExternalValue): List {
+export function takeRecordedEvents(state: InterpreterState, { heir }: ExternalValue): List {
   if (heir === undefined) return { kind: 'array', items: [] };
   const kept = listOf(state, heir);
   lookAt(state.lists, kept);
@@ -86,7 +86,7 @@ export function takeNoted(state: InterpreterState, { heir }: ExternalValue): Lis
 }
 
 /** Returns an aggregate's recorded events without clearing them. */
-export function notedEvents(state: InterpreterState, { heir }: ExternalValue): Value {
+export function recordedEventsOf(state: InterpreterState, { heir }: ExternalValue): Value {
   return heir === undefined ? UNKNOWN : lookAt(state.lists, listOf(state, heir));
 }
 

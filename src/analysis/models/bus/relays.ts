@@ -12,14 +12,14 @@ import {
   OUTBOX_RELAY,
   OUTBOX_WAKE_UP,
 } from '../../heuristics/outboxes.js';
-import { useDifferentHandleParameters } from '../../interpreter/handle-parameters.js';
+import { haveDifferentHandleParameters } from '../../interpreter/handle-parameters.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
 
 const inserts = oncePerText((operation) => INSERT_OPERATION.test(operation));
 
 /** Maximum depth to which a message's objects and lists are searched. */
-const DEEPEST = 3;
+const MAX_DEPTH = 3;
 
 /** Records the tables whose rows or columns are in a published message, since the publisher may be their relay. */
 export function noteRelayed(state: InterpreterState, message: readonly Value[], depth = 0): void {
@@ -27,8 +27,8 @@ export function noteRelayed(state: InterpreterState, message: readonly Value[], 
     if (value.kind === 'external' && value.type === 'Row' && value.target !== null)
       busState(state).relayed.add(value.target);
     else if (value.kind === 'unknown' && value.column !== undefined) busState(state).relayed.add(value.column);
-    else if (depth < DEEPEST && value.kind === 'array') noteRelayed(state, value.items, depth + 1);
-    else if (depth < DEEPEST && value.kind === 'object') noteRelayed(state, [...value.fields.values()], depth + 1);
+    else if (depth < MAX_DEPTH && value.kind === 'array') noteRelayed(state, value.items, depth + 1);
+    else if (depth < MAX_DEPTH && value.kind === 'object') noteRelayed(state, [...value.fields.values()], depth + 1);
   }
 }
 
@@ -50,7 +50,7 @@ export function noteClaimed(state: InterpreterState, sql: string, table: string 
 }
 
 /** Whether a publish is a constant on a Redis channel. After an event is stored it is only a wake-up: a polling relay finds the event anyway. */
-export function isEmptySignal({ effect: { bus, isConstant, isFleeting } }: Occurrence<PublishEffect>): boolean {
+export function isWakeUpSignal({ effect: { bus, isConstant, isFleeting } }: Occurrence<PublishEffect>): boolean {
   return bus !== OUTBOX && isConstant === true && isFleeting === true;
 }
 
@@ -84,14 +84,14 @@ export function outboxesOf(state: InterpreterState): Outboxes {
 }
 
 /** How a write was recognised as a relay's. `known`: generated code, or a publish in a loop over the rows. `assumed`: by a name only. */
-export type Mark = 'known' | 'assumed';
+export type RelayMark = 'known' | 'assumed';
 
 /** Returns how a write is recognised as a relay claiming or marking the outbox rows that it publishes. Null for other writes. */
-export function findMark(
+export function findRelayMark(
   { isOutbox, isGenerated, disabledHeuristics }: Outboxes,
   { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>,
   { effect, rows }: Occurrence<PublishEffect>,
-): Mark | null {
+): RelayMark | null {
   const { target } = write;
   // A relay sends the rows' content. A named in-process event is unrelated to the row that is saved next.
   if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null))
@@ -110,14 +110,18 @@ export function changesRow({ operation, isInsert }: Pick<WriteEffect, 'operation
 }
 
 /** The context of a write: the publishes before it, and the loops around it. */
-interface Before {
+interface WriteContext {
   readonly publishes: readonly Occurrence<PublishEffect>[];
   /** The tables whose rows the enclosing loops iterate over. */
   readonly rows: readonly string[];
 }
 
 /** Returns the event that a write stores in an outbox. Null if there is none, or if a relay is marking it as sent. */
-export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes, rows }: Before): PublishEffect | null {
+export function eventIn(
+  { isOutbox }: Outboxes,
+  write: WriteEffect,
+  { publishes, rows }: WriteContext,
+): PublishEffect | null {
   const { event, target } = write;
   if (event === undefined || target === null || !isOutbox(target)) return null;
   const isSent =
@@ -132,13 +136,13 @@ export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes,
  * Whether an outbox event is presumably stored atomically: it shares a caller's transaction with the write (or is stored by the write's hook),
  * the write is to the same table, or the storage is one of several implementations, another of which may join the transaction.
  */
-export function isWellStored(pair: Pair): boolean {
+export function isStoredAtomically(pair: Pair): boolean {
   const { write, publish } = pair;
   if (publish.effect.bus !== OUTBOX) return false;
   if (
     publish.effect.isHandedIn === true &&
     (write.effect.isHandedIn || write.effect.isHooked === true) &&
-    !useDifferentHandleParameters(pair)
+    !haveDifferentHandleParameters(pair)
   )
     return true;
   return (

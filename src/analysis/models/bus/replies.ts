@@ -9,7 +9,7 @@ import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 
 /** Whether the name of a request says that it changes nothing: `user.find`, `validate_token`, `checkConnection`. */
-export function onlyAsks(destination: string | null, disabled: DisabledHeuristics): boolean {
+export function isReadOnlyRequest(destination: string | null, disabled: DisabledHeuristics): boolean {
   return (
     destination !== null &&
     applies(READ_ONLY_REQUEST, destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase(), disabled)
@@ -21,7 +21,7 @@ const commands = new WeakMap<PublishEffect, PublishEffect>();
 const unsent = new WeakMap<PublishEffect, PublishEffect>();
 
 /** Reclassifies a request for one call stack: if callers discard the reply that a helper returns, it is a command or is never sent. */
-export function asHeard(
+export function classifyByReplyUse(
   effect: PublishEffect,
   stack: readonly CallNode[],
   disabled: DisabledHeuristics,
@@ -31,21 +31,21 @@ export function asHeard(
   if (stack[last]?.result !== 'dropped') return effect;
   // A cold observable sends nothing unless a caller subscribes to it (`isTaken`).
   if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true))
-    return known(unsent, effect, { isUnsent: true });
-  return onlyAsks(effect.destination, disabled)
-    ? known(readOnly, effect, { heuristic: READ_ONLY_REQUEST.id })
-    : known(commands, effect, { isRequest: false, isCommand: true });
+    return memoizedCopy(unsent, effect, { isUnsent: true });
+  return isReadOnlyRequest(effect.destination, disabled)
+    ? memoizedCopy(readOnly, effect, { heuristic: READ_ONLY_REQUEST.id })
+    : memoizedCopy(commands, effect, { isRequest: false, isCommand: true });
 }
 
 const answered = new WeakMap<PublishEffect, PublishEffect>();
 
 /** Reclassifies a command as a request. Used where its failure changes what the code does, so its reply matters. */
 export function asAnswered(effect: PublishEffect): PublishEffect {
-  return effect.isCommand ? known(answered, effect, { isRequest: true, isCommand: false }) : effect;
+  return effect.isCommand ? memoizedCopy(answered, effect, { isRequest: true, isCommand: false }) : effect;
 }
 
 /** Returns a memoized copy of the effect with the change applied, since walks visit an effect many times. */
-function known(
+function memoizedCopy(
   changed: WeakMap<PublishEffect, PublishEffect>,
   effect: PublishEffect,
   change: Partial<PublishEffect>,
@@ -63,21 +63,21 @@ export function isAnswered(
   { fact }: Call,
 ): boolean {
   if (answeredBy === undefined) return false;
-  const holds = ({ start, end }: Range): boolean => start <= fact.start && end >= fact.end;
-  const body = program.facts(file).functions.findLast(holds)?.body ?? [];
+  const containsCall = ({ start, end }: Range): boolean => start <= fact.start && end >= fact.end;
+  const body = program.facts(file).functions.findLast(containsCall)?.body ?? [];
   const names = allSteps(body).flatMap((step) =>
-    step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null && holds(step.value)
+    step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null && containsCall(step.value)
       ? [step.binding.name]
       : [],
   );
-  const isGiven = (e: Expression): boolean => (e.kind === 'name' ? names.includes(e.name) : holds(e));
+  const isCallResult = (e: Expression): boolean => (e.kind === 'name' ? names.includes(e.name) : containsCall(e));
   return expressionsBelow(body).some(
     (e) =>
       e.kind === 'call' &&
       !e.discarded &&
       e.callee.kind === 'member' &&
       answeredBy.includes(e.callee.name) &&
-      isGiven(e.callee.object),
+      isCallResult(e.callee.object),
   );
 }
 

@@ -10,19 +10,19 @@ import type { Call } from '../../interpreter/calls.js';
 import { definitionOf } from '../../interpreter/definitions.js';
 import type { Frame } from '../../interpreter/state.js';
 
-/** Whether `body` reads the body property (`received`) of a parameter: `message.content`, `input.message.content`. */
-export function isReceivedBody(scope: Scope, body: Expression, received: string): boolean {
-  if (body.kind !== 'member' || body.name !== received) return false;
+/** Whether `body` reads the body property (`bodyProperty`) of a parameter: `message.content`, `input.message.content`. */
+export function isReceivedBody(scope: Scope, body: Expression, bodyProperty: string): boolean {
+  if (body.kind !== 'member' || body.name !== bodyProperty) return false;
   let root = body.object;
   while (root.kind === 'member') root = root.object;
-  return root.kind === 'name' && isGiven(scope, root.name);
+  return root.kind === 'name' && comesFromParameter(scope, root.name);
 }
 
 /** Whether a name is a parameter of an enclosing function, or is destructured from one: `({ message }) => …`. */
-function isGiven(scope: Scope, name: string): boolean {
+function comesFromParameter(scope: Scope, name: string): boolean {
   if (scope.parameters.has(name)) return true;
   if (scope.names.has(name)) return definitionOf(scope, name) === null;
-  return scope.parent !== null && isGiven(scope.parent, name);
+  return scope.parent !== null && comesFromParameter(scope.parent, name);
 }
 
 /**
@@ -30,9 +30,9 @@ function isGiven(scope: Scope, name: string): boolean {
  * On the default exchange, `''`, the routing key is only a queue's name and does not count.
  */
 export function isRenamed({ exchange, routingKey }: PublishRoute, call: Call): boolean {
-  const given =
+  const newName =
     (exchange === '' ? null : routingKey) ?? textOf(call, [{ argument: call.args.length - 1, property: 'type' }]);
-  return given !== null;
+  return newName !== null;
 }
 
 /** Whether the function's name or the call's arguments suggest a retry or a dead letter. */

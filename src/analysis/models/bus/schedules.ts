@@ -8,7 +8,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 
 /** How many variables are followed to their definitions. */
-const DEEPEST = 4;
+const MAX_DEPTH = 4;
 
 /** Whether a restart would register the same repeating job: its pattern, key and data are constants, not unknown arguments or database rows. */
 export function hasFixedSettings(state: InterpreterState, frame: Frame, call: Call): boolean {
@@ -17,15 +17,16 @@ export function hasFixedSettings(state: InterpreterState, frame: Frame, call: Ca
 
 /** Returns the arguments of the calls that build the job: `create(name).repeatEvery(interval)`, or a separate `job.repeatEvery(interval)`. */
 function builderArguments({ program }: InterpreterState, frame: Frame, { receiver }: Call): readonly Expression[] {
-  const given: Expression[] = [];
+  const collected: Expression[] = [];
   const variable = receiver?.kind === 'name' ? receiver.name : null;
   let link = variable === null ? receiver : definitionOf(frame.scope, variable);
-  for (; link?.kind === 'call' && link.callee.kind === 'member'; link = link.callee.object) given.push(...link.args);
+  for (; link?.kind === 'call' && link.callee.kind === 'member'; link = link.callee.object)
+    collected.push(...link.args);
   visitSteps(program.functionAt(frame.ref.span)?.body ?? [], (e) => {
     if (e.kind !== 'call' || e.callee.kind !== 'member' || !e.callee.name.startsWith('repeat')) return;
-    if (e.callee.object.kind === 'name' && e.callee.object.name === variable) given.push(...e.args);
+    if (e.callee.object.kind === 'name' && e.callee.object.name === variable) collected.push(...e.args);
   });
-  return given;
+  return collected;
 }
 
 interface Context {
@@ -42,7 +43,7 @@ function isFixed(context: Context, e: Expression, depth: number): boolean {
   const definition = definitionOf(scope, root.name);
   if (!isLocal(scope, root.name) || isLiteral(context, e)) return true;
   return (
-    definition !== null && definition.kind !== 'await' && depth < DEEPEST && isFixed(context, definition, depth + 1)
+    definition !== null && definition.kind !== 'await' && depth < MAX_DEPTH && isFixed(context, definition, depth + 1)
   );
 }
 

@@ -3,13 +3,13 @@ import type { Span } from '../../../core/place.js';
 import type { Emitter } from '../../domain/effects.js';
 import type { FunctionValue } from '../../domain/values.js';
 import { modelState } from '../../interpreter/model-state.js';
-import type { Tellers } from './deferred-publishes.js';
+import type { DeferredPublishers } from './deferred-publishes.js';
 import type { InProcessListener } from './listeners.js';
 
 /** An action that a service offers by name: a function of the project, or a write that a library performs itself. */
 export interface ServiceAction {
   readonly file: string;
-  readonly does: FunctionValue | { readonly orm: string; readonly target: string };
+  readonly implementation: FunctionValue | { readonly orm: string; readonly target: string };
 }
 
 /** A callback that was passed to a bus. */
@@ -43,7 +43,7 @@ interface BusState {
   /** The keys of functions that timers run. */
   readonly timed: Set<string>;
   /** The functions that later publish what was put into a list. */
-  tellers: Tellers;
+  deferredPublishers: DeferredPublishers;
   /** Tables whose rows are published. */
   readonly relayed: Set<string>;
   /** Tables in which events are stored. */
@@ -60,7 +60,7 @@ export const busState = modelState<BusState>(() => ({
   deliveries: new Map(),
   actions: new Map(),
   timed: new Set(),
-  tellers: new Map(),
+  deferredPublishers: new Map(),
   relayed: new Set(),
   eventTables: new Set(),
   claimed: new Set(),

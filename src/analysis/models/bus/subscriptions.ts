@@ -3,9 +3,9 @@ import type { CallSubscriber } from '../../../adapters/catalog.js';
 import type { CallFact, Expression } from '../../../ir/facts.js';
 import type { Emitter } from '../../domain/effects.js';
 import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../../domain/values.js';
-import { argument, expressionAt, isGiven, textOf } from '../../interpreter/arguments.js';
+import { argument, expressionAt, isArgumentPresent, textOf } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
-import { closureKey, knownNames } from '../../interpreter/closures.js';
+import { closureKey, countKnownVariables } from '../../interpreter/closures.js';
 import { isParameter } from '../../interpreter/constants.js';
 import { definitionOf } from '../../interpreter/definitions.js';
 import { evaluate } from '../../interpreter/evaluate.js';
@@ -32,8 +32,8 @@ export function noteSubscribers(
   call: Call,
 ): boolean {
   // The adapter's description: `callback` and `destination` locate arguments, and `events` lists the event names that subscribe.
-  if (isAround === true) return noteAround(state, frame, { bus, gives }, call.args);
-  if (picks !== undefined) return notePicked(state, frame, { bus, callback, picks }, call);
+  if (isAround === true) return noteEnclosingFunction(state, frame, { bus, gives }, call.args);
+  if (picks !== undefined) return noteStreamSubscribers(state, frame, { bus, callback, picks }, call);
   if (events !== undefined && !events.includes(textOf(call, [0]) ?? '')) return false;
   const emitter = emitterOf(state, receiver);
   if (callback.length === 0) return noteSource(state, frame, call, destination);
@@ -42,7 +42,7 @@ export function noteSubscribers(
     ? (emitter[0] ?? null)
     : (textOf(call, destination) ?? classAt(state, call, destination) ?? receiver.target ?? null);
   const found = [
-    ...(isStream ? workOnTheWay(state, frame, call) : []),
+    ...(isStream ? operatorCallbacks(state, frame, call) : []),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
   ].flatMap((value) =>
     value.kind === 'array' && method !== undefined
@@ -51,7 +51,7 @@ export function noteSubscribers(
   );
   if (state.catalog.isInProcess(bus)) recordListeners(state, frame, call, { bus, emitter, named, callback, found });
   for (const { value, to } of found) {
-    note(state, {
+    recordSubscriber(state, {
       value,
       bus,
       destination: to,
@@ -76,12 +76,12 @@ function noteSource(
 ): false {
   const key = sourceKey(frame, call);
   const isThere = (path: ArgumentPath): boolean =>
-    typeof path === 'number' ? path < call.args.length : isGiven(call, path);
-  const given = destination
+    typeof path === 'number' ? path < call.args.length : isArgumentPresent(call, path);
+  const sourceArgs = destination
     .filter(isThere)
     .map((path) => argument(call, path))
     .filter(({ kind }) => kind !== 'function');
-  const [source, another] = given.flatMap((value) => (value.kind === 'array' ? value.items : [value]));
+  const [source, another] = sourceArgs.flatMap((value) => (value.kind === 'array' ? value.items : [value]));
   const text = source?.kind === 'string' ? source.value : null;
   const known = busState(state).sources.get(key);
   busState(state).sources.set(key, another === undefined && (known === undefined || known === text) ? text : null);
@@ -114,7 +114,7 @@ function recordListeners(
     found: ReturnType<typeof callbacksIn>;
   },
 ): void {
-  const isGiven = (path: (typeof callback)[number]): boolean => {
+  const isFromParameter = (path: (typeof callback)[number]): boolean => {
     const written = expressionAt(call, path);
     return written?.kind === 'name' && isParameter(frame.scope, written.name);
   };
@@ -124,7 +124,7 @@ function recordListeners(
       ? found.map(({ value, to }) => [to, functionKey(value.file, value.id)] as const)
       : isResolver
         ? [[named, frame.file + RESOLVER] as const]
-        : callback.some(isGiven)
+        : callback.some(isFromParameter)
           ? []
           : [[named, UNKNOWN_LISTENER] as const];
   for (const [destination, listener] of listeners) addListener(state, { bus, destination, emitter, listener });
@@ -176,7 +176,7 @@ function classesIn(state: InterpreterState, value: Value): readonly ClassRef[] {
 }
 
 /** Subscribes the enclosing function to the classes in `events$.pipe(ofType(OrderPlaced), …)`. `gives` is the decorator that marks a saga. */
-function noteAround(
+function noteEnclosingFunction(
   state: InterpreterState,
   frame: Frame,
   { bus, gives }: Pick<CallSubscriber, 'bus' | 'gives'>,
@@ -199,7 +199,7 @@ function noteAround(
 }
 
 /** Subscribes the callbacks of `bus.pipe(ofType(OrderPlaced)).subscribe(notify)` to those classes. `picks` is the operator's name, `ofType`. */
-function notePicked(
+function noteStreamSubscribers(
   state: InterpreterState,
   frame: Frame,
   {
@@ -217,7 +217,7 @@ function notePicked(
   const isAll = picking.length === 0 && operators.every((operator) => !FILTER_OPERATORS.test(nameOf(operator) ?? ''));
   const destinations = names.length > 0 ? names : [isAll ? '**' : null]; // `**`: every event; null: unknown
   const found = [
-    ...workOnTheWay(state, frame, call),
+    ...operatorCallbacks(state, frame, call),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
   ].flatMap((value) => (value.kind === 'function' ? [value] : []));
   for (const destination of destinations) {
@@ -245,7 +245,7 @@ function notePicked(
 const EFFECT_OPERATORS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
 
 /** Returns the callbacks of operators that run before the subscriber: `placed.pipe(concatMap(tell)).subscribe()`. */
-function workOnTheWay(state: InterpreterState, frame: Frame, { receiver }: Call): readonly Value[] {
+function operatorCallbacks(state: InterpreterState, frame: Frame, { receiver }: Call): readonly Value[] {
   const given = operatorsOf(frame, receiver)
     .filter((operator) => EFFECT_OPERATORS.test(nameOf(operator) ?? ''))
     .flatMap(({ args }) => args.slice(0, 1));
@@ -284,7 +284,7 @@ export function noteLoop(state: InterpreterState, frame: Frame, over: Value): vo
       self: frame.self,
       scope: null,
     };
-    note(state, {
+    recordSubscriber(state, {
       value: listener,
       bus,
       destination: value.target,
@@ -300,25 +300,25 @@ export function noteLoop(state: InterpreterState, frame: Frame, over: Value): vo
  * Records a subscriber, preferring the run that knows its destination or more of its captured variables.
  * On an in-process bus, one function may listen to several events.
  */
-function note(state: InterpreterState, subscriber: CallbackSubscriber): void {
+function recordSubscriber(state: InterpreterState, subscriber: CallbackSubscriber): void {
   const { value, bus, destination, emitter } = subscriber;
   // `follow(queue, pack)`, `follow(returns, unpack)`: a helper's one closure is a separate subscriber for each callback.
-  const given = state.catalog.isInProcess(bus) ? [] : forwardedBy(state, value);
-  const own = [value, ...given.map((each) => each.value)].map((each) => closureKey(each)).join('>');
-  const first = busState(state).subscribers.get(own);
+  const forwarded = state.catalog.isInProcess(bus) ? [] : forwardedBy(state, value);
+  const baseKey = [value, ...forwarded.map((each) => each.value)].map((each) => closureKey(each)).join('>');
+  const first = busState(state).subscribers.get(baseKey);
   const isSame =
     first === undefined ||
     first.destination === null ||
     destination === null ||
     (first.destination === destination && mayBeSameEmitter(first.emitter, emitter));
-  const key = isSame || !state.catalog.isInProcess(bus) ? own : `${own}#${destination}@${emitter[0] ?? ''}`;
+  const key = isSame || !state.catalog.isInProcess(bus) ? baseKey : `${baseKey}#${destination}@${emitter[0] ?? ''}`;
   const known = busState(state).subscribers.get(key);
   if (
     known !== undefined &&
     known.destination !== null &&
     (destination === null ||
       (emitter.length === 0 && known.emitter.length > 0) ||
-      knownNames(known.value) > knownNames(subscriber.value))
+      countKnownVariables(known.value) > countKnownVariables(subscriber.value))
   )
     return;
   setSubscriber(state, key, subscriber);

@@ -19,11 +19,11 @@ export interface Bindings {
   /** The bindings by `tokenKey`. A string token's key starts with a double quote: `"orders`. */
   readonly providers: Map<string, Provider[]>;
   /** The argument types that a container passes to each callback, by function key. */
-  readonly given: Map<string, readonly (ExternalName | null)[]>;
+  readonly callbackTypes: Map<string, readonly (ExternalName | null)[]>;
   /** Functions and constructors whose parameters a container injects by name, by function key. */
   readonly injected: Map<string, Injected>;
   /** Properties that importing a package adds to a framework's type: maps `type.name` to the property's type. */
-  readonly hung: Map<string, ExternalName>;
+  readonly addedProperties: Map<string, ExternalName>;
 }
 
 /** State of the search for bindings. */
@@ -35,13 +35,13 @@ interface Search extends Bindings {
   /** Containers that may be in Awilix's "classic" mode, which injects each parameter by its name. */
   readonly classic: Set<ContainerMatcher>;
   /** For each call in a chain, the qualifiers that later calls add. */
-  readonly behind: Map<Expression, readonly string[]>;
+  readonly qualifiers: Map<Expression, readonly string[]>;
   /** Functions that register their arguments with a container, by function key. */
-  readonly helpers: Map<string, Helper[]>;
+  readonly helpers: Map<string, BindingWrapper[]>;
 }
 
 /** A project function that wraps a binding: `function provide(token, value) { container.register(token, { useValue: value }); }`. */
-interface Helper {
+interface BindingWrapper {
   readonly provider: Provider;
   /** The index of the parameter that receives the token. */
   readonly token: number;
@@ -67,16 +67,16 @@ export function collectBindings(program: Program, catalog: Catalog): Bindings {
     catalog,
     containers,
     providers: new Map(),
-    given: new Map(),
+    callbackTypes: new Map(),
     injected: new Map(),
-    hung: new Map(hung),
+    addedProperties: new Map(hung),
     classic: new Set(),
-    behind: new Map(),
+    qualifiers: new Map(),
     helpers: new Map(),
   };
   if (containers.length === 0) return search;
   for (const facts of program.files.values()) {
-    visitWithEnclosingFunction(facts, (e, home) => note(search, facts.file, home, e));
+    visitWithEnclosingFunction(facts, (e, home) => recordExpression(search, facts.file, home, e));
     for (const cls of facts.classes) noteClass(search, facts, cls);
   }
   if (search.helpers.size > 0)
@@ -105,7 +105,8 @@ function packagesOf({ on, binds, decorators = [], hung = [], byName, told = [] }
 }
 
 function noteClass(search: Search, { file }: FileFacts, { id, decorators, fields }: ClassFact): void {
-  for (const { value } of fields) if (value !== null) visitExpression(value, (e) => note(search, file, null, e));
+  for (const { value } of fields)
+    if (value !== null) visitExpression(value, (e) => recordExpression(search, file, null, e));
   for (const decorator of decorators) noteDecorator(search, file, { file, id }, decorator);
 }
 
@@ -125,7 +126,7 @@ function noteDecorator(search: Search, file: string, cls: ClassRef, { name, args
             ? undefined
             : propertyOf(args[where.argument], where.property);
       if (token !== undefined && token.kind !== 'object')
-        add(search, { ...at, use: 'class', of: { symbol: { kind: 'class', ...cls } } }, token, []);
+        addBinding(search, { ...at, use: 'class', of: { symbol: { kind: 'class', ...cls } } }, token, []);
     }
   }
 }
@@ -135,7 +136,7 @@ function propertyOf(e: Expression | undefined, name: string): Expression | undef
 }
 
 /** Records the bindings that one expression makes. `home` is the enclosing function, or null outside any. */
-function note(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
+function recordExpression(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
   if (e.kind === 'new') recordCallbackTypes(search, file, e);
   const word = e.kind === 'member' ? e.name : e.kind === 'string' ? e.value : null;
   for (const matcher of search.containers)
@@ -175,7 +176,7 @@ function recordExportedBinder(search: Search, file: string, home: FunctionFact |
 
 /** Records the argument types of the callback in `new ContainerModule((bind) => …)`. */
 function recordCallbackTypes(
-  { program, catalog, given }: Search,
+  { program, catalog, callbackTypes }: Search,
   file: string,
   e: Extract<Expression, { kind: 'new' }>,
 ): void {
@@ -186,11 +187,11 @@ function recordCallbackTypes(
   for (const arg of gives === undefined ? [] : e.args) {
     const named = arg.kind === 'name' ? program.lookup(file, arg.name) : null;
     const fn = arg.kind === 'function' ? { file, id: arg.id } : named?.kind === 'function' ? named : null;
-    if (fn !== null && gives !== undefined) given.set(functionKey(fn.file, fn.id), gives);
+    if (fn !== null && gives !== undefined) callbackTypes.set(functionKey(fn.file, fn.id), gives);
   }
 }
 
-type At = Omit<Provider, 'use' | 'of'>;
+type BindingSite = Omit<Provider, 'use' | 'of'>;
 
 /** Records a chained binding, with the qualifiers that follow it: `bind(TOKEN).to(Orders).whenTargetNamed('cold')`. */
 function noteChain(
@@ -212,18 +213,18 @@ function noteChain(
   const use =
     callee.kind === 'member' && Object.hasOwn(binding.uses, callee.name) ? binding.uses[callee.name] : undefined;
   if (use === undefined || callee.kind !== 'member') return;
-  const asked = callee.object.kind === 'await' ? callee.object.of : callee.object;
-  const [token] = asked.kind === 'call' ? asked.args : [];
-  if (asked.kind !== 'call' || token === undefined) return;
+  const bindCall = callee.object.kind === 'await' ? callee.object.of : callee.object;
+  const [token] = bindCall.kind === 'call' ? bindCall.args : [];
+  if (bindCall.kind !== 'call' || token === undefined) return;
   const receiver =
-    asked.callee.kind === 'member' && binding.call.includes(asked.callee.name)
-      ? asked.callee.object
+    bindCall.callee.kind === 'member' && binding.call.includes(bindCall.callee.name)
+      ? bindCall.callee.object
       : binding.call.includes('')
-        ? asked.callee
+        ? bindCall.callee
         : null;
   const expression = use === 'self' ? token : e.args[0];
   if (receiver === null || expression === undefined) return;
-  add(
+  addBinding(
     search,
     {
       file,
@@ -233,15 +234,15 @@ function noteChain(
       container: { matcher, receiver: { of: receiver, file, home } },
     },
     token,
-    search.behind.get(e) ?? [],
+    search.qualifiers.get(e) ?? [],
   );
 }
 
 /** Attaches the qualifier in `whenTargetNamed('cold')` to the earlier calls of the chain, which are visited after it. */
-function recordQualifiers({ program, behind }: Search, file: string, e: CallExpression): void {
-  const names = [...qualifiersIn(program, file, e.args), ...(behind.get(e) ?? [])];
+function recordQualifiers({ program, qualifiers }: Search, file: string, e: CallExpression): void {
+  const names = [...qualifiersIn(program, file, e.args), ...(qualifiers.get(e) ?? [])];
   for (let at = e.callee; at.kind === 'member' && at.object.kind === 'call'; at = at.object.callee)
-    behind.set(at.object, names);
+    qualifiers.set(at.object, names);
 }
 
 /** Returns the arguments of a name or tag qualifier as strings. */
@@ -252,7 +253,7 @@ export function qualifiersIn(program: Program, file: string, args: readonly Expr
 /** Records a binding made by a single call. `binding.by` tells the form of its arguments. */
 function noteCall(
   search: Search,
-  at: At,
+  at: BindingSite,
   binding: Exclude<BindingMatcher, { by: 'next' }>,
   { args }: CallExpression,
 ): void {
@@ -262,13 +263,13 @@ function noteCall(
   else if (binding.by === 'files') noteFiles(search, at, args);
   else if (binding.by === 'each') for (const of of args) addTo(search, binding.token, { ...at, use: 'value', of });
   else if (token !== undefined && !(binding.use === 'class' && second?.kind === 'object'))
-    add(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
+    addBinding(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
 }
 
 /** Records bindings written as objects: `register('Orders', { useClass: Orders })`. */
 function noteObjects(
   search: Search,
-  at: At,
+  at: BindingSite,
   { argument, token, uses }: ObjectBinding,
   args: readonly Expression[],
 ): void {
@@ -279,7 +280,7 @@ function noteObjects(
     if (named === undefined) continue;
     for (const [property, use] of Object.entries<Use>(uses)) {
       const of = propertyOf(object, property);
-      if (of !== undefined) add(search, { ...at, use, of }, named, []);
+      if (of !== undefined) addBinding(search, { ...at, use, of }, named, []);
     }
   }
 }
@@ -287,7 +288,7 @@ function noteObjects(
 /** Records `register({ orders: asClass(Orders).singleton() })`, the same with a constant object, or `register('orders', asClass(Orders))`. */
 function noteNames(
   search: Search,
-  at: At,
+  at: BindingSite,
   uses: Readonly<Record<string, Use>>,
   [first, second]: readonly Expression[],
   depth = 0,
@@ -296,22 +297,22 @@ function noteNames(
   if (placed === null) return;
   const { file, expression } = placed;
   if (expression.kind === 'string' && second !== undefined) noteWrapped(search, at, uses, expression.value, second);
-  if (depth > DEEPEST) return;
-  if (expression.kind === 'call') noteMadeNames(search, { ...at, file }, uses, expression, depth);
+  if (depth > MAX_DEPTH) return;
+  if (expression.kind === 'call') noteReturnedNames(search, { ...at, file }, uses, expression, depth);
   if (expression.kind !== 'object') return;
-  const there = file === at.file ? at : { ...at, file, home: null };
+  const objectSite = file === at.file ? at : { ...at, file, home: null };
   for (const { name, value } of expression.properties) {
-    if (name === null) noteNames(search, there, uses, [value.kind === 'spread' ? value.of : value], depth + 1);
-    else noteWrapped(search, there, uses, name, value);
+    if (name === null) noteNames(search, objectSite, uses, [value.kind === 'spread' ? value.of : value], depth + 1);
+    else noteWrapped(search, objectSite, uses, name, value);
   }
 }
 
-const DEEPEST = 4;
+const MAX_DEPTH = 4;
 
 /** Records the bindings in the object that a project function returns: `register({ ...makeStores(config) })`. */
-function noteMadeNames(
+function noteReturnedNames(
   search: Search,
-  at: At,
+  at: BindingSite,
   uses: Readonly<Record<string, Use>>,
   { callee }: CallExpression,
   depth: number,
@@ -328,7 +329,7 @@ function noteMadeNames(
 /** Binds `name` to the argument of the resolver in a chain such as `asClass(Orders).singleton()`. */
 function noteWrapped(
   search: Search,
-  at: At,
+  at: BindingSite,
   uses: Readonly<Record<string, Use>>,
   name: string,
   written: Expression,
@@ -384,7 +385,7 @@ function noteCallable({ program, injected }: Search, matcher: ContainerMatcher, 
 }
 
 /** Binds each file's default export or `module.exports` (`*default`) to the file's name: `loadModules(['services/…'], { formatName: 'camelCase' })`. */
-function noteFiles(search: Search, at: At, args: readonly Expression[]): void {
+function noteFiles(search: Search, at: BindingSite, args: readonly Expression[]): void {
   for (const { file, name } of filesLoaded(search.program, at.file, args)) {
     const symbol = search.program.exportOf(file, '*default') ?? search.program.exportOf(file, 'default');
     if (symbol === null || at.container === null) continue;
@@ -393,8 +394,8 @@ function noteFiles(search: Search, at: At, args: readonly Expression[]): void {
   }
 }
 
-/** Adds a binding. If the token is a parameter, records the enclosing function as a `Helper`, to be resolved at its call sites. */
-function add(search: Search, provider: Provider, token: Expression, names: readonly string[]): void {
+/** Adds a binding. If the token is a parameter, records the enclosing function as a `BindingWrapper`, to be resolved at its call sites. */
+function addBinding(search: Search, provider: Provider, token: Expression, names: readonly string[]): void {
   const index = parameterIndex(provider.home, token);
   const found = index >= 0 ? null : tokenKey(search.program, provider.file, token);
   if (found !== null) addTo(search, namedKey(found, names), provider);

@@ -20,7 +20,7 @@ import { resolveCradleProperty } from './injection.js';
 import { injectionState } from './state.js';
 
 /** A place where the project creates the context that a framework passes to handlers. */
-interface Made {
+interface ContextDefinition {
   readonly file: string;
   readonly home: FunctionFact | null;
   /** The context object, its factory, or a type argument that describes it. */
@@ -31,18 +31,18 @@ interface Made {
 
 /** Context definitions by type, and the argument types of resolvers by function key (null for plain data). */
 export interface Contexts {
-  readonly made: ReadonlyMap<string, readonly Made[]>;
-  readonly given: ReadonlyMap<string, readonly (ExternalName | null)[]>;
+  readonly made: ReadonlyMap<string, readonly ContextDefinition[]>;
+  readonly resolverTypes: ReadonlyMap<string, readonly (ExternalName | null)[]>;
 }
 
 type CallLike = Extract<Expression, { kind: 'call' | 'new' }>;
 
 /** How many functions a context may be wrapped in: `createContext: () => makeContext(kafka)`. */
-const DEEPEST = 3;
+const MAX_DEPTH = 3;
 
 /** Finds context definitions and resolver objects. There are none if the project imports none of the packages. */
 export function findContexts(program: Program, catalog: Catalog): Contexts {
-  const made = new Map<string, Made[]>();
+  const made = new Map<string, ContextDefinition[]>();
   const given = new Map<string, readonly (ExternalName | null)[]>();
   const imported = program.importedModules();
   const matchers = catalog.contexts.filter(({ packages }) => packages.some((name) => imported.has(name)));
@@ -60,7 +60,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
           noteResolvers(program, facts.file, matcher.resolvers, e, given);
       }
     };
-  if (matchers.length === 0) return { made, given };
+  if (matchers.length === 0) return { made, resolverTypes: given };
   for (const facts of program.files.values()) {
     visitSteps(facts.top, note(facts, null));
     for (const fact of facts.functions) visitSteps(fact.body, note(facts, fact));
@@ -73,7 +73,7 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
       fn,
       gives.map((name) => (name !== null && made.has(name) ? name : null)),
     );
-  return { made, given };
+  return { made, resolverTypes: given };
 }
 
 /** Returns the context definitions among a call's arguments, including the properties that a middleware adds: `next({ ctx: { user } })`. */
@@ -82,7 +82,7 @@ function findDefinitions(
   file: string,
   { made, passedBy }: ContextMatcher,
   e: CallLike,
-): readonly Pick<Made, 'of' | 'member'>[] {
+): readonly Pick<ContextDefinition, 'of' | 'member'>[] {
   // A plug-in is called when it is registered: `app.register(mercurius, { context })`.
   const name = dotted(e.callee.kind === 'member' && e.callee.name === 'register' ? (e.args[0] ?? e.callee) : e.callee);
   const passed =
@@ -98,7 +98,7 @@ function findDefinitions(
       ? []
       : made
           .filter(({ by }) => by.some((one) => one === callee))
-          .flatMap(({ from, member = null }): Pick<Made, 'of' | 'member'>[] => {
+          .flatMap(({ from, member = null }): Pick<ContextDefinition, 'of' | 'member'>[] => {
             const of =
               from === 'type'
                 ? e.typeArgs[0] === undefined
@@ -126,7 +126,7 @@ function noteResolvers(
 
 /** Returns the keys of the functions in an expression, looking into objects, variables and modules: `const Mutation = require('./mutations')`. */
 export function functionsIn(program: Program, file: string, e: Expression, depth: number): readonly string[] {
-  if (depth > DEEPEST) return [];
+  if (depth > MAX_DEPTH) return [];
   if (e.kind === 'function') return [functionKey(file, e.id)];
   if (e.kind === 'object')
     return e.properties.flatMap(({ value }) =>
@@ -147,10 +147,10 @@ export function functionsIn(program: Program, file: string, e: Expression, depth
     : functionsIn(program, symbol.file, declaration, depth + 1);
 }
 
-const known = new WeakMap<InterpreterState, Map<Made, Value>>();
+const definitionValues = new WeakMap<InterpreterState, Map<ContextDefinition, Value>>();
 
 /** Returns a property of a request context or of a cradle (Awilix's object of all services). Null if the type is neither. */
-export function givenMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
+export function injectedMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
   if (state.catalog.isCradle(type)) return resolveCradleProperty(state, file, name);
   return injectionState(state).contexts.has(type) ? contextMember(state, type, name) : null;
 }
@@ -161,7 +161,7 @@ function contextMember(state: InterpreterState, type: string, name: string): Val
     UNKNOWN,
     ...(injectionState(state).contexts.get(type) ?? []).flatMap((made) => {
       if (made.member !== null && made.member !== name) return [];
-      const value = valueOf(state, made);
+      const value = evaluateDefinition(state, made);
       if (made.member !== null) return [value];
       return alternatives(value).map((each) =>
         each.kind === 'external' && `${each.module}:${each.type}` === type
@@ -172,8 +172,8 @@ function contextMember(state: InterpreterState, type: string, name: string): Val
   );
 }
 
-function valueOf(state: InterpreterState, made: Made): Value {
-  const values = getOrMake(known, state, () => new Map<Made, Value>());
+function evaluateDefinition(state: InterpreterState, made: ContextDefinition): Value {
+  const values = getOrMake(definitionValues, state, () => new Map<ContextDefinition, Value>());
   const before = values.get(made);
   if (before !== undefined) return before;
   values.set(made, UNKNOWN); // a cycle ends here
@@ -189,7 +189,7 @@ function valueOf(state: InterpreterState, made: Made): Value {
 
 /** Calls a context factory, and any function that it returns, to get the context. */
 function unwrapFactory(state: InterpreterState, value: Value, depth: number): Value {
-  if (depth > DEEPEST) return UNKNOWN;
+  if (depth > MAX_DEPTH) return UNKNOWN;
   return union(
     ...alternatives(value).map((each): Value => {
       if (each.kind !== 'function') return each;
@@ -204,6 +204,6 @@ function unwrapFactory(state: InterpreterState, value: Value, depth: number): Va
 }
 
 /** Converts a framework's argument types to abstract values. */
-export function givenValues(gives: readonly (ExternalName | null)[]): readonly Value[] {
+export function toArgumentValues(gives: readonly (ExternalName | null)[]): readonly Value[] {
   return gives.map((name) => (name === null ? UNKNOWN : externalOf(name)));
 }

@@ -30,17 +30,17 @@ function noteMethods(
   { matcher, service }: { readonly matcher: ServiceMatcher; readonly service: DecoratorFact },
 ): void {
   const [options] = service.args;
-  const given = options === undefined ? undefined : evaluate(state, moduleFrame(state, file), options);
-  const own = given?.kind === 'object' ? given.fields.get('name') : undefined;
-  const target = own?.kind === 'string' ? own.value : name;
+  const optionsValue = options === undefined ? undefined : evaluate(state, moduleFrame(state, file), options);
+  const nameOption = optionsValue?.kind === 'object' ? optionsValue.fields.get('name') : undefined;
+  const serviceName = nameOption?.kind === 'string' ? nameOption.value : name;
   // The framework passes these arguments (`ctx`) to every action.
   const preset = (matcher.groups[matcher.callable]?.gives ?? []).map((gives) => externalOf(gives));
   for (const method of methods) {
     const { decorators } = state.program.functionFact(file, method.id);
     if (decoratorAmong(state, file, decorators, matcher.decorated.action) === undefined) continue;
-    noteAction(state, `${target}.${method.name}`, {
+    noteAction(state, `${serviceName}.${method.name}`, {
       file,
-      does: { kind: 'function', file, id: method.id, self: instanceOf({ file, id }), scope: null, preset },
+      implementation: { kind: 'function', file, id: method.id, self: instanceOf({ file, id }), scope: null, preset },
     });
   }
 }

@@ -1,6 +1,6 @@
 import { union } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
-import { givenMember } from './contexts.js';
+import { injectedMember } from './contexts.js';
 import { resolveInjectedArguments, injectedValue, providedUnder, taggedService } from './injection.js';
 import { bindService } from './service-objects.js';
 import { seedInterpreter } from './state.js';
@@ -19,6 +19,6 @@ export const injectionModel: Model = {
     }
   },
   injectArguments: resolveInjectedArguments,
-  unknownMember: (state, { file }, { module, type }, name) => givenMember(state, file, `${module}:${type}`, name),
+  unknownMember: (state, { file }, { module, type }, name) => injectedMember(state, file, `${module}:${type}`, name),
   objectLiteral: bindService,
 };

@@ -23,7 +23,7 @@ import { namedKey, qualifiersIn } from './containers.js';
 import { injectionState, type Provider } from './state.js';
 
 /** A request to a container: the token, qualifiers that select among its bindings (`names`), and whether it wants a list of all. */
-interface Asked {
+interface Lookup {
   readonly token: Expression | null;
   readonly names: readonly string[];
   readonly isAll: boolean;
@@ -40,17 +40,17 @@ export function injectedValue(
   inFile: Evaluate,
 ): Value {
   const asked: { token: Expression | null; names: string[]; isAll: boolean } = { token: null, names: [], isAll: false };
-  let otherwise: ExternalName | undefined;
+  let fallbackType: ExternalName | undefined;
   // `@InjectRepository(Order)` also names a class, but does not inject an instance of it.
   let isForClass = false;
   for (const decorator of decorators) {
     const symbol = resolveDecorator(state.program, file, decorator.name);
     if (symbol?.kind !== 'external') continue;
     const name = symbolKey(symbol);
-    const given = state.catalog.injected(name);
-    if (given !== undefined)
-      return externalOf(handleType(state, given), given.ambient ? { transaction: { kind: 'ambient' } } : {});
-    otherwise ??= state.catalog.injects(name);
+    const fixedType = state.catalog.injected(name);
+    if (fixedType !== undefined)
+      return externalOf(handleType(state, fixedType), fixedType.ambient ? { transaction: { kind: 'ambient' } } : {});
+    fallbackType ??= state.catalog.injects(name);
     const asks = state.catalog.injector(name);
     // `which` is a qualifier such as `@named('cold')`; `one` and `all` give the token.
     if (asks === 'which') asked.names.push(...qualifiersIn(state.program, file, decorator.args));
@@ -60,12 +60,12 @@ export function injectedValue(
       isForClass = symbol.name.toLowerCase() === 'inject';
     }
   }
-  const found = askedValue(state, file, type, asked, inFile);
+  const found = resolveLookup(state, file, type, asked, inFile);
   if (found.kind !== 'unknown') return found;
-  if (otherwise === undefined)
+  if (fallbackType === undefined)
     return asked.token !== null && isForClass ? valueOfToken(state, file, asked.token) : found;
   return externalOf(
-    otherwise,
+    fallbackType,
     asked.token === null ? {} : { token: constantText(state.program, file, asked.token) ?? dotted(asked.token) },
   );
 }
@@ -78,21 +78,21 @@ function resolveDecorator(program: Program, file: string, name: string): Symbol 
     body: [step],
     parameters,
   } = program.functionFact(symbol.file, symbol.id);
-  const made = step?.kind === 'return' ? step.value : null;
-  if (made?.kind !== 'call' || made.args.length === 0) return symbol;
-  const isHandedOn = made.args.every(
+  const returned = step?.kind === 'return' ? step.value : null;
+  if (returned?.kind !== 'call' || returned.args.length === 0) return symbol;
+  const isHandedOn = returned.args.every(
     (arg, index) =>
       arg.kind === 'name' && parameters[index]?.binding.kind === 'name' && parameters[index].binding.name === arg.name,
   );
-  return isHandedOn ? program.lookup(symbol.file, dotted(made.callee) ?? '') : symbol;
+  return isHandedOn ? program.lookup(symbol.file, dotted(returned.callee) ?? '') : symbol;
 }
 
 /** Returns the value bound to a token, or else the declared type's value. A declared library type wins, unless the bound value extends it. */
-function askedValue(
+function resolveLookup(
   state: InterpreterState,
   file: string,
   type: TypeFact | null,
-  { token, names, isAll }: Asked,
+  { token, names, isAll }: Lookup,
   inFile: Evaluate,
 ): Value {
   const declared = typeValue(state, file, type);
@@ -133,15 +133,15 @@ export function callContainer(state: InterpreterState, file: string, type: strin
     names: gives === 'named' && name !== undefined ? qualifiersIn(state.program, file, call.fact.args.slice(1)) : [],
     isAll: gives === 'all',
   };
-  const found = askedValue(state, file, of ?? null, asked, inFile);
+  const found = resolveLookup(state, file, of ?? null, asked, inFile);
   if (found.kind !== 'unknown') return found;
   if (given.kind === 'class') return instancesOf(state, { kind: 'class', ...given.ref });
-  const held = container.holds === undefined ? undefined : heldBy(container.holds, given);
+  const held = container.holds === undefined ? undefined : builtInType(container.holds, given);
   return held === undefined ? found : externalOf(held);
 }
 
 /** Returns the type of the framework's built-in binding for a token. */
-function heldBy(holds: NonNullable<ContainerMatcher['holds']>, token: Value): ExternalName | undefined {
+function builtInType(holds: NonNullable<ContainerMatcher['holds']>, token: Value): ExternalName | undefined {
   const name = token.kind === 'string' ? token.value : token.kind === 'symbol' ? token.name : '';
   return Object.hasOwn(holds, name) ? holds[name] : undefined;
 }
@@ -153,7 +153,7 @@ export function resolveInjectedArguments(
   fact: FunctionFact,
 ): readonly Value[] | null {
   const injected = injectionState(state).injected.get(functionKey(file, fact.id));
-  if (injected === undefined) return givenByTokens(state, file, fact);
+  if (injected === undefined) return factoryArguments(state, file, fact);
   // Awilix passes one object with all services, the "cradle", or in classic mode one service for each parameter name.
   const cradle = externalOf(injected.matcher.byName?.cradle as string);
   return fact.parameters.map(({ binding, type }, index) => {
@@ -167,7 +167,7 @@ export function resolveInjectedArguments(
 }
 
 /** Resolves a factory's `inject` tokens for the parameters whose types name no service. Null if it is not a factory. */
-function givenByTokens(
+function factoryArguments(
   state: InterpreterState,
   file: string,
   { id, parameters }: FunctionFact,
@@ -213,11 +213,11 @@ function isService(state: InterpreterState, file: string, type: TypeFact | null)
 /** Returns the fields of a cradle's declared type that have no known binding. A project may register them through its own builder. */
 function unregistered(state: InterpreterState, file: string, type: TypeFact | null): ReadonlyMap<string, Value> | null {
   const declared = typeValue(state, file, type);
-  const left =
+  const unbound =
     declared.kind === 'object'
       ? [...declared.fields].filter(([name]) => !injectionState(state).providers.has(`"${name}`))
       : [];
-  return left.length === 0 ? null : new Map(left);
+  return unbound.length === 0 ? null : new Map(unbound);
 }
 
 /** Returns the value registered under a name. */
@@ -247,7 +247,7 @@ function extendsDeclared(state: InterpreterState, value: Value, declared: Value)
 }
 
 /** Maximum length of a chain of token aliases. */
-const DEEPEST = 4;
+const MAX_ALIAS_DEPTH = 4;
 
 function listOf(values: readonly Bound[], declared: Value): Value {
   return values.length === 0 ? declared : { kind: 'array', items: values.map(({ value }) => value) };
@@ -267,18 +267,18 @@ function boundValue(state: InterpreterState, file: string, key: string, inFile: 
 }
 
 /** Options by which a tag defines its own service: `extends Effect.Service<Orders>()('Orders', { effect: makeOrders })`. */
-const MADE_BY = new Set(['effect', 'scoped', 'succeed', 'sync']);
+const SERVICE_OPTIONS = new Set(['effect', 'scoped', 'succeed', 'sync']);
 
 /** Returns the service for a tag of the Effect library, `yield* Orders`, from a layer or from its type, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null if the class is not a tag. */
 export function taggedService(state: InterpreterState, file: string, ref: ClassRef): Value | null {
   const provided = union(...providedUnder(state, file, symbolKey({ kind: 'class', ...ref })));
   const { base } = state.program.classFact(ref);
   if (base?.kind !== 'call') return provided.kind === 'unknown' ? null : provided;
-  const own = base.args
+  const option = base.args
     .flatMap((arg) => (arg.kind === 'object' ? arg.properties : []))
-    .find(({ name }) => name !== null && MADE_BY.has(name));
-  if (own !== undefined) {
-    const made = valueAt(state, ref.file, null, own.value);
+    .find(({ name }) => name !== null && SERVICE_OPTIONS.has(name));
+  if (option !== undefined) {
+    const made = valueAt(state, ref.file, null, option.value);
     return made.kind === 'function' ? factoryValue(state, undefined, made) : made;
   }
   const shape = base.typeArgs[1] ?? (base.callee.kind === 'call' ? base.callee.typeArgs[1] : undefined) ?? null;
@@ -318,20 +318,20 @@ function markAsGuess(value: Value): Value {
     : value;
 }
 
-const told = new WeakMap<Provider, boolean>();
+const isContainerCache = new WeakMap<Provider, boolean>();
 
 /** Whether the receiver of a binding call really is a container. */
 function isBoundOnContainer(state: InterpreterState, provider: Provider): boolean {
   const { container } = provider;
   if (container === null || container.receiver === null) return true;
   const { of, file, home } = container.receiver;
-  const known = told.get(provider);
+  const known = isContainerCache.get(provider);
   if (known !== undefined) return known;
-  told.set(provider, false); // a cycle ends here
+  isContainerCache.set(provider, false); // a cycle ends here
   const isContainer = alternatives(valueAt(state, file, home, of)).some(
     (value) => value.kind === 'external' && container.matcher.on.includes(`${value.module}:${value.type}`),
   );
-  told.set(provider, isContainer);
+  isContainerCache.set(provider, isContainer);
   return isContainer;
 }
 
@@ -344,18 +344,18 @@ function providedValue(state: InterpreterState, provider: Provider, inFile: Eval
     return of.symbol.kind === 'class'
       ? instancesOf(state, of.symbol)
       : instantiate(state, provider, valueOfSymbol(state, of.symbol));
-  const given = (): Value => (home === null ? inFile(file, of) : valueAt(state, file, home, of));
-  if (use === 'value') return given();
-  if (use === 'factory') return factoryValue(state, provider.container?.matcher, given());
+  const evaluateBound = (): Value => (home === null ? inFile(file, of) : valueAt(state, file, home, of));
+  if (use === 'value') return evaluateBound();
+  if (use === 'factory') return factoryValue(state, provider.container?.matcher, evaluateBound());
   if (use === 'existing') {
     const target = tokenKey(state.program, file, of);
-    if (target !== null && depth < DEEPEST && injectionState(state).providers.has(target))
+    if (target !== null && depth < MAX_ALIAS_DEPTH && injectionState(state).providers.has(target))
       return boundValue(state, file, target, inFile, depth + 1);
   }
   const name = dotted(of);
   const symbol = name === null ? null : state.program.lookup(file, name);
   if (symbol !== null && symbol.kind !== 'variable') return instancesOf(state, symbol);
-  return instantiate(state, provider, given());
+  return instantiate(state, provider, evaluateBound());
 }
 
 /** Returns an instance of a class, or the result of a factory. */

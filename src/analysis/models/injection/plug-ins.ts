@@ -14,7 +14,7 @@ type CallExpression = Extract<Expression, { kind: 'call' }>;
 export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<string, readonly ExternalName[]> {
   const found = new Map<string, readonly ExternalName[]>();
   const imported = [...program.importedModules()];
-  for (const matcher of catalog.plugIns.filter(({ family }) => imported.some((module) => isOf(family, module)))) {
+  for (const matcher of catalog.plugIns.filter(({ family }) => imported.some((module) => isInFamily(family, module)))) {
     for (const { file, functions, top } of program.files.values()) {
       const note =
         (home: FunctionFact | null) =>
@@ -30,7 +30,7 @@ export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<str
 }
 
 /** Whether a module is one of a framework's packages: `fastify` covers `fastify/types` and `fastify-plugin`. */
-function isOf(family: readonly string[], module: string): boolean {
+function isInFamily(family: readonly string[], module: string): boolean {
   return family.some((name) => module === name || module.startsWith(`${name}/`) || module.startsWith(`${name}-`));
 }
 
@@ -52,10 +52,13 @@ function plugInsAt(
   const { callee } = e;
   if (callee.kind !== 'member' || callee.name !== call) return [];
   const registered = packageNamed(program, file, first);
-  if (registered === null || !isOf(family, registered)) return [];
+  if (registered === null || !isInFamily(family, registered)) return [];
   // A function that calls `app.register(cors)` on its first parameter is a plug-in itself.
-  const own = home !== null && callee.object.kind === 'name' ? ownerOf(program, file, home, callee.object.name) : [];
-  return loaders.includes(registered) && options !== undefined ? [...own, ...loadedFrom(program, file, options)] : own;
+  const enclosing =
+    home !== null && callee.object.kind === 'name' ? ownerOf(program, file, home, callee.object.name) : [];
+  return loaders.includes(registered) && options !== undefined
+    ? [...enclosing, ...loadedFrom(program, file, options)]
+    : enclosing;
 }
 
 /** Returns the key of the nearest enclosing function whose first parameter has this name. */
@@ -87,7 +90,7 @@ function packageNamed(program: Program, file: string, e: Expression): string | n
 /** Returns the functions that a folder's files export by default: `{ dir: path.join(__dirname, 'routes') }`. */
 function loadedFrom(program: Program, file: string, options: Expression): readonly string[] {
   const dir = options.kind === 'object' ? options.properties.find(({ name }) => name === 'dir')?.value : undefined;
-  const folder = dir === undefined ? null : posix.join(posix.dirname(file), ...textsIn(dir));
+  const folder = dir === undefined ? null : posix.join(posix.dirname(file), ...stringsIn(dir));
   if (folder === null) return [];
   return [...program.files.keys()]
     .filter((each) => each.startsWith(`${folder}/`))
@@ -98,7 +101,7 @@ function loadedFrom(program: Program, file: string, options: Expression): readon
 }
 
 /** Returns the string literals of an expression in source order. */
-function textsIn(e: Expression): readonly string[] {
+function stringsIn(e: Expression): readonly string[] {
   const texts: { readonly start: number; readonly value: string }[] = [];
   visitExpression(e, (part) => {
     if (part.kind === 'string') texts.push(part);

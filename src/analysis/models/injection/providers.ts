@@ -57,27 +57,27 @@ function noteRegistered(
   program: Program,
   catalog: Catalog,
   file: string,
-  { callee, args: [given] }: CallFact,
+  { callee, args: [firstArg] }: CallFact,
   providers: Bindings['providers'],
 ): void {
-  const name = given === undefined ? null : dotted(callee);
+  const name = firstArg === undefined ? null : dotted(callee);
   const symbol = name === null ? null : program.lookup(file, name);
-  const yields = symbol?.kind === 'external' ? catalog.registers(symbolKey(symbol)) : undefined;
-  if (yields === undefined) return;
+  const clientType = symbol?.kind === 'external' ? catalog.registers(symbolKey(symbol)) : undefined;
+  if (clientType === undefined) return;
   const clients =
-    given?.kind === 'object' ? given.properties.find((property) => property.name === 'clients')?.value : given;
+    firstArg?.kind === 'object' ? firstArg.properties.find((property) => property.name === 'clients')?.value : firstArg;
   for (const client of clients?.kind === 'array' ? clients.items : []) {
-    const called =
+    const clientName =
       client.kind === 'object' ? client.properties.find((property) => property.name === 'name')?.value : undefined;
-    const token = called === undefined ? null : tokenKey(program, file, called);
-    const colon = yields.lastIndexOf(':');
+    const token = clientName === undefined ? null : tokenKey(program, file, clientName);
+    const colon = clientType.lastIndexOf(':');
     if (token !== null)
       providers.set(token, [
         ...(providers.get(token) ?? []),
         {
           file,
           use: 'value',
-          of: { symbol: { kind: 'external', module: yields.slice(0, colon), name: yields.slice(colon + 1) } },
+          of: { symbol: { kind: 'external', module: clientType.slice(0, colon), name: clientType.slice(colon + 1) } },
           home: null,
           container: null,
         },

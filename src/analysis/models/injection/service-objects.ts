@@ -19,7 +19,7 @@ import { injectionState } from './state.js';
 type ObjectValue = Extract<Value, { kind: 'object' }>;
 
 /** Maximum nesting depth of functions in a group (a property such as `actions`, `events` or `hooks`): `hooks: { before: { create: [check] } }`. */
-const DEEPEST = 3;
+const MAX_DEPTH = 3;
 
 /** Finds the object literals that a framework turns into services. */
 export function findServiceObjects(program: Program, catalog: Catalog): ReadonlyMap<Expression, ServiceMatcher> {
@@ -53,12 +53,12 @@ function isServiceOf(
   return (
     hasGroup &&
     own.filter(({ name }) => name !== null && properties.includes(name)).length > 1 &&
-    own.every(({ name }) => name === null || properties.includes(name) || !FOREIGN.has(name))
+    own.every(({ name }) => name === null || properties.includes(name) || !UI_PROPERTIES.has(name))
   );
 }
 
 /** Properties of UI components and stores, which otherwise look like services. */
-const FOREIGN = new Set([
+const UI_PROPERTIES = new Set([
   'data',
   'computed',
   'components',
@@ -79,24 +79,24 @@ export function bindService(state: InterpreterState, frame: Frame, e: Expression
   if (matcher === undefined) return;
   const named = object.fields.get('name');
   // The members of `this` in the service's functions. `collectMembers` fills them in below.
-  const own = new Map<string, Value>();
+  const members = new Map<string, Value>();
   const self: Value =
     frame.self.kind === 'instance'
       ? frame.self
-      : externalOf(matcher.self, { target: named?.kind === 'string' ? named.value : null, extra: own });
+      : externalOf(matcher.self, { target: named?.kind === 'string' ? named.value : null, extra: members });
   const service: Service = { state, matcher, self, target: named?.kind === 'string' ? named.value : null };
   for (const [name, value] of object.fields) {
     if (value.kind === 'function')
       object.fields.set(
         name,
-        bound(service, value, matcher.afterWrite.names.includes(name) ? { name } : { gives: [] }),
+        bindFunction(service, value, matcher.afterWrite.names.includes(name) ? { name } : { gives: [] }),
       );
     else if (value.kind === 'object' && (name === matcher.methods || Object.hasOwn(matcher.groups, name)))
       bindGroup(service, name, value);
   }
-  collectMembers(service, object, own, 0);
-  noteActions(service, frame.file, object, own);
-  noteActionHooks(state, { matcher, target: service.target, object, own });
+  collectMembers(service, object, members, 0);
+  noteActions(service, frame.file, object, members);
+  noteActionHooks(state, { matcher, target: service.target, object, own: members });
 }
 
 /** Records the actions that can be called by name. */
@@ -104,23 +104,24 @@ function noteActions(
   { state, matcher, target }: Service,
   file: string,
   object: ObjectValue,
-  own: ReadonlyMap<string, Value>,
+  members: ReadonlyMap<string, Value>,
 ): void {
   if (target === null) return;
-  const handlers = own.get(matcher.callable);
-  const spelledOut =
+  const handlers = members.get(matcher.callable);
+  const declared =
     handlers?.kind === 'object'
       ? [...handlers.fields].flatMap(([name, value]) => (value.kind === 'function' ? [[name, value] as const] : []))
       : [];
-  const names = new Set(spelledOut.map(([name]) => name));
-  const stored = storesOf(matcher, object, 0)
+  const names = new Set(declared.map(([name]) => name));
+  const inherited = libraryWriteActions(matcher, object, 0)
     .filter((name) => !names.has(name))
     .map((name) => [name, { orm: matcher.afterWrite.orm, target }] as const);
   // A mixin's write actions can be called on the service too: `this.actions.update(order, { parentCtx: ctx })`
   if (handlers?.kind === 'object')
-    for (const [name] of stored)
+    for (const [name] of inherited)
       handlers.fields.set(name, { kind: 'method', object: externalOf(matcher.stores.on, { target }), name });
-  for (const [name, does] of [...spelledOut, ...stored]) noteAction(state, `${target}.${name}`, { file, does });
+  for (const [name, does] of [...declared, ...inherited])
+    noteAction(state, `${target}.${name}`, { file, implementation: does });
 }
 
 /** Records an action, replacing one of the same name from the same file. */
@@ -130,13 +131,13 @@ export function noteAction(state: InterpreterState, key: string, action: Service
 }
 
 /** Returns the names of the write actions that a library supplies, through mixins or as the whole set of actions. */
-function storesOf(matcher: ServiceMatcher, { fields }: ObjectValue, depth: number): readonly string[] {
+function libraryWriteActions(matcher: ServiceMatcher, { fields }: ObjectValue, depth: number): readonly string[] {
   const mixins = fields.get(matcher.mixins);
   const given = [...(mixins?.kind === 'array' ? mixins.items : []), fields.get(matcher.callable) ?? UNKNOWN].flatMap(
     alternatives,
   );
   return given.flatMap((value) => {
-    if (value.kind === 'object') return depth < DEEPEST ? storesOf(matcher, value, depth + 1) : [];
+    if (value.kind === 'object') return depth < MAX_DEPTH ? libraryWriteActions(matcher, value, depth + 1) : [];
     const name =
       value.kind === 'symbol'
         ? `${value.module}:${value.name}`
@@ -167,8 +168,8 @@ function bindGroup(service: Service, name: string, group: ObjectValue): void {
 
 /** Binds the functions in a value to the service, including those nested in arrays and objects. */
 function bindIn(service: Service, value: Value, gives: readonly ExternalName[], depth: number): Value {
-  if (value.kind === 'function') return bound(service, value, { gives });
-  if (depth >= DEEPEST) return value;
+  if (value.kind === 'function') return bindFunction(service, value, { gives });
+  if (depth >= MAX_DEPTH) return value;
   if (value.kind === 'array')
     value.items.forEach((item, index) => value.items.splice(index, 1, bindIn(service, item, gives, depth + 1)));
   else if (value.kind === 'object')
@@ -177,7 +178,7 @@ function bindIn(service: Service, value: Value, gives: readonly ExternalName[], 
 }
 
 /** Returns a function with the service as `this`. `how` has its argument types or, for a hook that runs after a write, the hook's name. */
-function bound(
+function bindFunction(
   { state, matcher, self, target }: Service,
   value: FunctionValue,
   how: { readonly gives: readonly ExternalName[] } | { readonly name: string },
@@ -217,25 +218,25 @@ function subscribe({ state }: Service, value: FunctionValue, bus: string, destin
   setSubscriber(state, spanKey(span), { value, bus, destination, emitter: [], span, line: fact.line });
 }
 
-/** Copies an object's methods, retained properties and actions into `own`, after those of its mixins. */
+/** Copies an object's methods, retained properties and actions into `members`, after those of its mixins. */
 function collectMembers(
   { matcher, target }: Pick<Service, 'matcher' | 'target'>,
   object: ObjectValue,
-  own: Map<string, Value>,
+  members: Map<string, Value>,
   depth: number,
 ): void {
   const mixins = object.fields.get(matcher.mixins);
-  for (const mixin of depth < DEEPEST && mixins?.kind === 'array' ? mixins.items.flatMap(alternatives) : [])
-    if (mixin.kind === 'object') collectMembers({ matcher, target }, mixin, own, depth + 1);
+  for (const mixin of depth < MAX_DEPTH && mixins?.kind === 'array' ? mixins.items.flatMap(alternatives) : [])
+    if (mixin.kind === 'object') collectMembers({ matcher, target }, mixin, members, depth + 1);
   const methods = object.fields.get(matcher.methods);
-  for (const [name, value] of methods?.kind === 'object' ? methods.fields : []) own.set(name, value);
+  for (const [name, value] of methods?.kind === 'object' ? methods.fields : []) members.set(name, value);
   for (const name of matcher.kept) {
     const value = object.fields.get(name);
     if (value !== undefined && value.kind !== 'unknown')
-      own.set(name, value.kind === 'external' ? { ...value, target } : value);
+      members.set(name, value.kind === 'external' ? { ...value, target } : value);
   }
   const handlers = object.fields.get(matcher.callable);
-  const known = own.get(matcher.callable);
+  const known = members.get(matcher.callable);
   const fields = new Map<string, Value>(known?.kind === 'object' ? known.fields : []);
   for (const [name, value] of handlers?.kind === 'object' ? handlers.fields : []) {
     const handler = handlerOf(value);
@@ -245,5 +246,5 @@ function collectMembers(
         preset: (matcher.groups[matcher.callable]?.gives ?? []).map((given) => externalOf(given)),
       });
   }
-  own.set(matcher.callable, { kind: 'object', fields, id: `${object.id}:${matcher.callable}` });
+  members.set(matcher.callable, { kind: 'object', fields, id: `${object.id}:${matcher.callable}` });
 }

@@ -5,7 +5,7 @@ import { externalOf } from '../../domain/values.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { Symbol } from '../../symbols/program.js';
-import { findContexts, givenValues, type Contexts } from './contexts.js';
+import { findContexts, toArgumentValues, type Contexts } from './contexts.js';
 import { findPlugIns } from './plug-ins.js';
 import { collectProviders } from './providers.js';
 import { findServiceObjects } from './service-objects.js';
@@ -66,9 +66,14 @@ export const injectionState = modelState<InjectionState>((state) => {
 /** Tells the interpreter which arguments and properties containers and frameworks provide. */
 export function seedInterpreter(state: InterpreterState): void {
   const { bindings, contexts } = bindingsOf(state);
-  for (const [key, names] of [...bindings.given, ...contexts.given, ...findPlugIns(state.program, state.catalog)])
-    state.handlers.set(key, givenValues(names));
+  for (const [key, names] of [
+    ...bindings.callbackTypes,
+    ...contexts.resolverTypes,
+    ...findPlugIns(state.program, state.catalog),
+  ])
+    state.handlers.set(key, toArgumentValues(names));
   // Properties such as `req.container`. The inner key is the project package that assigns one; '' stands for no particular package.
-  for (const [key, name] of bindings.hung) state.extensions.values.set(key, new Map([['', externalOf(name)]]));
+  for (const [key, name] of bindings.addedProperties)
+    state.extensions.values.set(key, new Map([['', externalOf(name)]]));
   for (const type of contexts.made.keys()) state.contextTypes.add(type);
 }

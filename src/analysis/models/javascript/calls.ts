@@ -19,20 +19,33 @@ import {
   ROW_RETURNING_METHOD,
 } from '../../heuristics/unknown-calls.js';
 import { splitCallback } from '../../interpreter/argument-lists.js';
-import { wrapAtTopLevel, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
+import {
+  wrapAtTopLevel,
+  ADDS_OR_REMOVES_LISTENER,
+  isLoop,
+  runAtEnd,
+  runCallbacks,
+} from '../../interpreter/callbacks.js';
 import { callThrough, type Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
-import { callCollection, flattened, itemsOf, merged, spreadable, valuesOf } from '../../interpreter/collections.js';
+import {
+  callCollection,
+  flattened,
+  itemsOf,
+  assignMembers,
+  spreadable,
+  valuesOf,
+} from '../../interpreter/collections.js';
 import { readDecoratorMetadata } from '../../interpreter/decorator-metadata.js';
 import { noteDecoration } from '../../interpreter/extensions.js';
 import { runLoaded } from '../../interpreter/folders.js';
-import { asItemsOf, setHandleProperty } from '../../interpreter/handle-properties.js';
-import { givenByTimer, isInterval, isOf, isTimer, promiseValue } from '../../interpreter/language-calls.js';
+import { markHandleCallbacks, setHandleProperty } from '../../interpreter/handle-properties.js';
+import { timerArguments, isInterval, hasReceiver, isTimer, promiseValue } from '../../interpreter/language-calls.js';
 import { readAt, roundsOver, rowsOf } from '../../interpreter/loops.js';
 import { assignHandles, fieldsAmong } from '../../interpreter/own-handles.js';
 import { resolveLater } from '../../interpreter/promises.js';
 import { pushAwaited, pushRisk } from '../../interpreter/push-calls.js';
-import { closesResponse, ENDS } from '../../interpreter/registrations.js';
+import { closesResponse, END_EVENTS } from '../../interpreter/registrations.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { typeValue } from '../../interpreter/typing.js';
@@ -44,7 +57,7 @@ import { hasTrailingCallback, noteDoubt, noteUnseenMethod } from '../libraries/g
 import { followStream } from '../libraries/streams.js';
 import { failureOf } from '../orm/writes.js';
 import { callReflection } from './reflection.js';
-import { isOwnTask } from './timers.js';
+import { isSeparateTask } from './timers.js';
 
 /** Whether an unknown value comes from a package without an adapter. `foreign` is that package's name, or '' for a built-in. */
 function isOfPackage(value: Value): boolean {
@@ -59,7 +72,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   const method = call.method ?? '';
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
     pushDeferredPublish(state, frame, object, call);
-    putInto(state.lists, object, asItemsOf(object, call.args));
+    putInto(state.lists, object, markHandleCallbacks(object, call.args));
     return UNKNOWN;
   }
   // The collection is certainly missing or empty, so the callback of `forEach` or `map` never runs.
@@ -67,56 +80,56 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   if (followStream(state, frame, call)) return UNKNOWN;
   if (isTimer(call)) noteTimed(state, frame, call);
   // `on('message', fn)` and `setInterval(fn)` do not run `fn` now: it escapes, and is analysed as its own entry point.
-  if ((HANDLERS_FOR_LATER.test(method) && !isAtEnd(call)) || isInterval(call)) {
+  if ((ADDS_OR_REMOVES_LISTENER.test(method) && !isEndListener(call)) || isInterval(call)) {
     handOver(state, call.args);
     resolveLater(state, frame, call);
     return UNKNOWN;
   }
-  if (isAtEnd(call) && (isOf(call, 'res') || isOf(call, 'response'))) {
+  if (isEndListener(call) && (hasReceiver(call, 'res') || hasReceiver(call, 'response'))) {
     runAtEnd(state, frame, call);
     return UNKNOWN;
   }
-  if (method === 'exit' && isOf(call, 'process')) {
+  if (method === 'exit' && hasReceiver(call, 'process')) {
     // Treated as a return, so the caller continues: a timer may run this function much later.
     frame.nodes.push({ kind: 'exit', by: 'return' });
     return UNKNOWN;
   }
-  const ofLanguage = callBuiltIn(state, frame, object, call);
-  if (ofLanguage !== null) return ofLanguage;
-  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown')
+  const builtIn = callBuiltIn(state, frame, object, call);
+  if (builtIn !== null) return builtIn;
+  if (method === 'assign' && hasReceiver(call, 'Object') && object.kind === 'unknown')
     return callObjectAssign(state, frame, call);
-  const made = object.kind === 'unknown' ? madeOf(state, frame, call) : null;
-  if (made !== null) return made;
+  const inferred = object.kind === 'unknown' ? inferFactoryResult(state, frame, call) : null;
+  if (inferred !== null) return inferred;
   if (object.kind === 'unknown' || object.kind === 'object') noteDecoration(state, frame.file, call);
   // `new Observable((subscriber) => { … subscriber.next(row); })` relays the rows of a table to its subscribers.
   if (object.kind === 'unknown' && method === 'next') noteRelayed(state, call.args);
-  const noted = collect(frame, () => {
+  const guessed = collect(frame, () => {
     if (object.kind === 'unknown' && object.foreign !== '') noteDoubt(state, frame, call, object.foreign ?? null);
     else if (object.kind === 'object' || object.kind === 'instance') noteUnseenMethod(state, frame, call);
   });
-  const [write] = noted;
+  const [write] = guessed;
   if (write?.kind === 'write' && hasTrailingCallback(call)) {
     // The callback runs after the write completes.
     pushAwaited(frame, call.fact, {
       kind: 'chain',
-      first: noted,
+      first: guessed,
       fulfilled: collect(frame, () => runCallbacks(state, frame, call, [failureOf(write)])),
       rejected: null,
     });
     return UNKNOWN;
   }
-  frame.nodes.push(...noted);
+  frame.nodes.push(...guessed);
   pushRisk(state, frame, call);
   if (isLoop(method) && call.args[0]?.kind === 'symbol') pushUnreadValue(state, frame, { call, value: call.args[0] });
   if (isLoop(method) && call.args.some((arg) => arg.kind === 'function'))
     return runOverItems(state, frame, valuesOf(object), call);
-  if (isOf(call, 'Promise'))
+  if (hasReceiver(call, 'Promise'))
     return method === 'try' ? runCallbacks(state, frame, call, call.args.slice(1)) : promiseValue(call);
-  if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
+  if ((hasReceiver(call, 'JSON') && method === 'stringify') || (hasReceiver(call, 'Buffer') && method === 'from')) {
     // A serialized event keeps its identity.
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
-  if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
+  if (hasReceiver(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
   if (AFTER_COMMIT_METHOD.test(method)) {
     frame.nodes.push({
       kind: 'deferred',
@@ -125,7 +138,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     });
     return UNKNOWN;
   }
-  if (frame.ref.name !== MODULE && isOwnTask(state, call)) {
+  if (frame.ref.name !== MODULE && isSeparateTask(state, call)) {
     frame.nodes.push({
       kind: 'inline',
       isApart: true,
@@ -133,24 +146,24 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     });
     return UNKNOWN;
   }
-  const given =
+  const result =
     frame.ref.name === MODULE
       ? wrapAtTopLevel(state, call, object)
-      : runCallbacks(state, frame, call, givenByTimer(call));
-  const asked = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
-  if (asked.kind !== 'unknown') return asked;
+      : runCallbacks(state, frame, call, timerArguments(call));
+  const service = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
+  if (service.kind !== 'unknown') return service;
   // A package that neither writes nor publishes returns values that do neither: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.
   return object.kind === 'unknown' &&
     (harmless[object.foreign ?? ''] === 'neither' ||
       QUERY_CONDITION_METHOD.test(method) ||
       (isOfPackage(object) && ROW_RETURNING_METHOD.test(method)))
-    ? orElse(given, object)
-    : given;
+    ? orElse(result, object)
+    : result;
 }
 
 /** Evaluates `Object.assign`. */
 function callObjectAssign(state: InterpreterState, frame: Frame, { args, fact }: Call): Value {
-  const object = merged(args.map((arg) => spreadable(state, arg)));
+  const object = assignMembers(args.map((arg) => spreadable(state, arg)));
   for (const field of fieldsAmong(args)) setHandleProperty(state, object, field);
   return object.kind === 'instance'
     ? assignHandles(state, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
@@ -160,10 +173,11 @@ function callObjectAssign(state: InterpreterState, frame: Frame, { args, fact }:
 /** Evaluates a built-in that reads or builds data. Returns null for any other call. */
 function callBuiltIn(state: InterpreterState, frame: Frame, object: Value, call: Call): Value | null {
   const method = call.method ?? '';
-  if (method === 'apply' && isOf(call, 'Reflect')) return callReflectApply(state, frame, call);
-  const told = METADATA.test(method) && isOf(call, 'Reflect') ? readDecoratorMetadata(state, frame, 'any', call) : null;
-  if (told !== null) return told;
-  if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function')
+  if (method === 'apply' && hasReceiver(call, 'Reflect')) return callReflectApply(state, frame, call);
+  const metadata =
+    METADATA.test(method) && hasReceiver(call, 'Reflect') ? readDecoratorMetadata(state, frame, 'any', call) : null;
+  if (metadata !== null) return metadata;
+  if (/^from(?:Async)?$/.test(method) && hasReceiver(call, 'Array') && call.args[1]?.kind === 'function')
     return runOverItems(state, frame, itemsOf(call.args[0] ?? UNKNOWN), {
       ...call,
       method: 'map',
@@ -172,7 +186,7 @@ function callBuiltIn(state: InterpreterState, frame: Frame, object: Value, call:
     });
   // `Layer.succeed(Orders, Orders.of({ place }))`
   if (method === 'of' && object.kind === 'class' && call.args.length === 1) return call.args[0] ?? UNKNOWN;
-  if (method === 'raw' && call.fact.tagged && isOf(call, 'String')) return call.args[0] ?? UNKNOWN;
+  if (method === 'raw' && call.fact.tagged && hasReceiver(call, 'String')) return call.args[0] ?? UNKNOWN;
   return (
     madeOfText(object, method, call.args) ??
     callReflection(state, frame, call) ??
@@ -196,8 +210,8 @@ function serviceFromTypeArgument(
 }
 
 /** Whether a call registers a listener for an end event, which runs once, after the current code. */
-function isAtEnd({ args: [event], fact }: Call): boolean {
-  return event?.kind === 'string' && (ENDS.has(event.value) || closesResponse(fact.callee, event.value));
+function isEndListener({ args: [event], fact }: Call): boolean {
+  return event?.kind === 'string' && (END_EVENTS.has(event.value) || closesResponse(fact.callee, event.value));
 }
 
 /** Evaluates `Reflect.apply(fn, self, args)` as `fn.apply(self, args)`. */
@@ -212,19 +226,19 @@ function callReflectApply(state: InterpreterState, frame: Frame, call: Call): Va
 }
 
 /** Infers an unknown function's result from its arguments: `require('./order')(sequelize, DataTypes)` is a model. Else null. */
-function madeOf(state: InterpreterState, frame: Frame, call: Call): Value | null {
-  const [source, kit] = call.args;
+function inferFactoryResult(state: InterpreterState, frame: Frame, call: Call): Value | null {
+  const [source, helpers] = call.args;
   const { callee } = call.fact;
   const loaded =
     callee.kind === 'call' && callee.callee.kind === 'name' && callee.callee.name === 'require'
       ? callee.args[0]
       : undefined;
-  const isOfKit =
-    kit === undefined
+  const isFactory =
+    helpers === undefined
       ? loaded !== undefined
-      : kit.kind === 'symbol' && source?.kind === 'external' && kit.module === source.module;
+      : helpers.kind === 'symbol' && source?.kind === 'external' && helpers.module === source.module;
   const makes =
-    source?.kind === 'external' && isOfKit ? state.catalog.type(`${source.module}:${source.type}`)?.makes : undefined;
+    source?.kind === 'external' && isFactory ? state.catalog.type(`${source.module}:${source.type}`)?.makes : undefined;
   if (makes === undefined) return null;
   if (loaded !== undefined) runLoaded(state, frame, loaded, call.args);
   return externalOf(makes);

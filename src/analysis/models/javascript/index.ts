@@ -81,11 +81,11 @@ function loadedModules(
   const parts = specifier.parts.map((part) => alternatives(evaluate(state, frame, part)));
   const texts = parts.map((part) => part.flatMap((each) => (each.kind === 'string' ? each.value : [])));
   if (texts.some((each) => each.length === 0)) return specifiersLike(state, frame.file, specifier.text);
-  const told = texts.reduce(
+  const specifiers = texts.reduce(
     (beginnings, endings) => beginnings.flatMap((beginning) => endings.map((ending) => beginning + ending)),
     [''],
   );
-  return parts.some((part) => part.some(mayVary)) ? withSimilarModules(state, frame.file, told) : told;
+  return parts.some((part) => part.some(mayVary)) ? withSimilarModules(state, frame.file, specifiers) : specifiers;
 }
 
 /** Returns an unknown module for a specifier computed at run time. A call into it may write. */

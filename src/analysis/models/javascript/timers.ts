@@ -2,35 +2,35 @@ import type { FunctionFact } from '../../../ir/facts.js';
 import { visitSteps } from '../../../ir/visit.js';
 import { alternatives, type FunctionValue, type Scope } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
-import { givenByTimer, isTimer } from '../../interpreter/language-calls.js';
+import { timerArguments, isTimer } from '../../interpreter/language-calls.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
 /**
  * Whether a timer's callback captures no local variable, `setTimeout(() => this.refresh(), 1000)`, and so is a separate, later task.
  * A callback that captures one, `setTimeout(() => this.tell(order), 1000)`, is part of the enclosing function.
  */
-export function isOwnTask(state: InterpreterState, call: Call): boolean {
-  const [given] = call.args;
+export function isSeparateTask(state: InterpreterState, call: Call): boolean {
+  const [callback] = call.args;
   return (
     isTimer(call) &&
-    givenByTimer(call).length === 0 &&
-    given !== undefined &&
-    alternatives(given).every(
+    timerArguments(call).length === 0 &&
+    callback !== undefined &&
+    alternatives(callback).every(
       (value) => value.kind === 'function' && value.preset === undefined && !capturesLocals(state, value),
     )
   );
 }
 
 function capturesLocals({ program }: InterpreterState, { file, id, scope }: FunctionValue): boolean {
-  const takes = (fact: FunctionFact): boolean => {
+  const captures = (fact: FunctionFact): boolean => {
     let found = false;
     visitSteps(fact.body, (e) => {
-      if (e.kind === 'function') found ||= takes(program.functionFact(file, e.id));
+      if (e.kind === 'function') found ||= captures(program.functionFact(file, e.id));
       else if (e.kind === 'name') found ||= isInScope(scope, e.name);
     });
     return found;
   };
-  return takes(program.functionFact(file, id));
+  return captures(program.functionFact(file, id));
 }
 
 function isInScope(scope: Scope | null, name: string): boolean {

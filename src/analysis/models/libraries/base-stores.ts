@@ -5,19 +5,20 @@ import { chainOf } from '../../interpreter/class-hierarchy.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 
 /** Returns the names of the database types that a project class (`heir`) passes to its library base class: `super(repository)`. */
-export function storesGiven(state: InterpreterState, { heir }: ExternalValue): readonly string[] {
+export function storesPassedToSuper(state: InterpreterState, { heir }: ExternalValue): readonly string[] {
   const { catalog, program } = state;
-  const last = heir === undefined ? undefined : chainOf(state, heir).at(-1);
-  const id = last === undefined ? null : program.classFact(last).constructorId;
-  if (last === undefined || id === null) return [];
-  const { body, parameters } = program.functionFact(last.file, id);
-  const given: Expression[] = [];
+  const rootClass = heir === undefined ? undefined : chainOf(state, heir).at(-1);
+  const id = rootClass === undefined ? null : program.classFact(rootClass).constructorId;
+  if (rootClass === undefined || id === null) return [];
+  const { body, parameters } = program.functionFact(rootClass.file, id);
+  const superArgs: Expression[] = [];
   visitSteps(body, (e) => {
-    if (e.kind === 'call' && e.callee.kind === 'super') given.push(...e.args);
+    if (e.kind === 'call' && e.callee.kind === 'super') superArgs.push(...e.args);
   });
   return parameters.flatMap(({ binding, type }) => {
-    const isGiven = binding.kind === 'name' && given.some((arg) => arg.kind === 'name' && arg.name === binding.name);
-    const symbol = isGiven && type?.kind === 'reference' ? program.lookup(last.file, type.name) : null;
+    const isGiven =
+      binding.kind === 'name' && superArgs.some((arg) => arg.kind === 'name' && arg.name === binding.name);
+    const symbol = isGiven && type?.kind === 'reference' ? program.lookup(rootClass.file, type.name) : null;
     return symbol?.kind === 'external' && catalog.isStore(symbol.module) ? [symbol.name] : [];
   });
 }

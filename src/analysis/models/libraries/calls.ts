@@ -6,9 +6,9 @@ import { allTexts, textOf } from '../../interpreter/arguments.js';
 import { callAsyncStorage } from '../../interpreter/async-context.js';
 import {
   wrapAtTopLevel,
-  HANDLERS_FOR_LATER,
+  ADDS_OR_REMOVES_LISTENER,
   isLoop,
-  isMadeAtTop,
+  isTopLevelWrapper,
   runAtEnd,
   runCallbacks,
   runInPlace,
@@ -20,7 +20,7 @@ import { callMetadataReader } from '../../interpreter/decorator-metadata.js';
 import { callFramework, noteDecoration } from '../../interpreter/extensions.js';
 import { loadedFolder, runLoaded } from '../../interpreter/folders.js';
 import { yieldValue } from '../../interpreter/members.js';
-import { extended, noteClass, noteMethods, noteModelMethods, withMethods } from '../../interpreter/model-methods.js';
+import { extended, noteClass, noteMethods, noteClientExtension, withMethods } from '../../interpreter/model-methods.js';
 import { callModel } from '../../interpreter/model.js';
 import { resolveLater, untilResolved } from '../../interpreter/promises.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
@@ -34,7 +34,7 @@ import { holdMessages, sendHeld } from '../bus/batched-messages.js';
 import { pushNamedCommands } from '../bus/named-commands.js';
 import { callOwnPublisher } from '../bus/project-publishers.js';
 import { pushCommands, pushPublish, pushWrapperPublish } from '../bus/publishes.js';
-import { notedEvents, noteEvent } from '../bus/recorded-events.js';
+import { recordedEventsOf, noteEvent } from '../bus/recorded-events.js';
 import { noteSubscribers } from '../bus/subscriptions.js';
 import { nameEvent } from '../bus/unknown-publishers.js';
 import { callContainer, taggedService } from '../injection/injection.js';
@@ -45,8 +45,8 @@ import { callWrapped, toWrapped } from '../middleware/wrapped-handlers.js';
 import { createdValue } from '../orm/entities.js';
 import { noteHooks } from '../orm/hook-registrations.js';
 import { callTransaction, controlOf } from '../orm/transactions.js';
-import { carriedBy, nameOfTarget, pushWrapperWrite, pushWrite } from '../orm/writes.js';
-import { storesGiven } from './base-stores.js';
+import { refineReceiver, nameOfTarget, pushWrapperWrite, pushWrite } from '../orm/writes.js';
+import { storesPassedToSuper } from './base-stores.js';
 import { callContinuation } from './continuations.js';
 import { noteDoubt } from './guesses.js';
 import { invokeByPath } from './invoke-by-path.js';
@@ -78,21 +78,21 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
     pushStore(state, frame, { matcher: store, call });
     return UNKNOWN;
   }
-  adopt(state, frame, receiver, call);
+  joinReceiver(state, frame, receiver, call);
   noteEvent(state, receiver, call);
-  const asked = callContainer(state, frame.file, type, call);
-  if (asked !== null) return asked;
-  const told = callMetadataReader(state, frame, receiver, call);
-  if (told !== null) return told;
+  const service = callContainer(state, frame.file, type, call);
+  if (service !== null) return service;
+  const metadata = callMetadataReader(state, frame, receiver, call);
+  if (metadata !== null) return metadata;
   const found =
     callInVisit(state, frame, { receiver, call }) ??
     callAsyncStorage(state, frame, receiver, call) ??
     callFramework(state, frame.file, receiver, call);
   if (found !== null) return found;
   const shape = state.catalog.type(type);
-  const branch =
+  const subRouter =
     shape?.routing === undefined ? null : noteRouting(state, frame, { receiver, call, routing: shape.routing });
-  if (branch !== null) return branch;
+  if (subRouter !== null) return subRouter;
   if (shape?.completes !== undefined) noteCompletion(state, frame, { receiver, call });
   if (shape?.wraps !== undefined) return callWrapped(state, frame, { receiver, call, wraps: shape.wraps });
   const effect = state.catalog.effect(type, method);
@@ -136,14 +136,14 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
     noteDoubt(state, frame, call, null);
   else if (state.catalog.isForeign(receiver.module)) {
     noteDecoration(state, frame.file, call);
-    noteDoubt(state, frame, call, receiver.module, [receiver.type, ...storesGiven(state, receiver)].join('.'));
+    noteDoubt(state, frame, call, receiver.module, [receiver.type, ...storesPassedToSuper(state, receiver)].join('.'));
     nameEvent(state, frame, receiver, call.fact);
   }
   return memberResult(state, frame, receiver, call);
 }
 
 /** Moves the receiver variable into the transaction that the call names. */
-function adopt(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
+function joinReceiver(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
   if (
     call.receiver?.kind !== 'name' ||
     state.catalog.type(`${receiver.module}:${receiver.type}`)?.adopts?.includes(call.method as string) !== true
@@ -159,18 +159,18 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
   const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
   const method = call.method as string;
   // `carried` is the receiver plus the table or transaction that this call names. `yields` is the adapter's return type.
-  const carried = carriedBy(state, receiver, call);
+  const carried = refineReceiver(state, receiver, call);
   const yields = shape?.members[`${method}()`];
   if (followStream(state, frame, call)) return carried;
   const [event] = call.args;
   if (
     frame.ref.name !== MODULE &&
-    HANDLERS_FOR_LATER.test(method) &&
+    ADDS_OR_REMOVES_LISTENER.test(method) &&
     event?.kind === 'string' &&
     shape?.endsWith?.includes(event.value) === true
   )
     runAtEnd(state, frame, call);
-  else if (HANDLERS_FOR_LATER.test(method)) {
+  else if (ADDS_OR_REMOVES_LISTENER.test(method)) {
     handOver(state, call.args);
     resolveLater(state, frame, call);
   }
@@ -178,9 +178,9 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
   if (shape?.collectsFrom?.includes(method) === true) noteClass(state, receiver, call.args[0]);
   for (const { call: name, into } of shape?.collectsBy ?? [])
     if (name === method) noteMethods(state, receiver, { into, args: call.args });
-  if (shape?.extendsMembers?.call === method) noteModelMethods(state, shape, call.args[0]);
+  if (shape?.extendsMembers?.call === method) noteClientExtension(state, shape, call.args[0]);
   // The method returns the events recorded on the receiver so far.
-  if (shape?.noted?.includes(method) === true) return notedEvents(state, receiver);
+  if (shape?.noted?.includes(method) === true) return recordedEventsOf(state, receiver);
   if (shape?.plugsIn?.includes(method) === true) {
     const [plugIn = UNKNOWN, ...options] = call.args;
     runCallbacks(state, frame, { ...call, args: [plugIn] }, [carried, ...options]);
@@ -188,10 +188,10 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
   }
   if (shape !== undefined && shape.extendedBy === method) {
     const base = yields === undefined || yields === 'this' ? carried : yieldValue(yields, carried, call.args);
-    const own = call.args.flatMap((arg) => (arg.kind === 'object' ? [...arg.fields] : []));
-    if (base === carried) return extended(state, { ...carried, extra: new Map(carried.extra ?? []) }, own);
-    if (own.length > 0 && base.kind === 'external')
-      return extended(state, withMethods(state, base, base.target, call.args), own);
+    const addedMethods = call.args.flatMap((arg) => (arg.kind === 'object' ? [...arg.fields] : []));
+    if (base === carried) return extended(state, { ...carried, extra: new Map(carried.extra ?? []) }, addedMethods);
+    if (addedMethods.length > 0 && base.kind === 'external')
+      return extended(state, withMethods(state, base, base.target, call.args), addedMethods);
   }
   if (yields === 'entity') {
     const [given = UNKNOWN] = call.args;
@@ -213,18 +213,18 @@ function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalV
         : value;
     if (shape?.becomes?.includes(method) === true) changeReceiver(frame, call, () => result);
     const sql = shape?.sqlOf?.includes(method) === true ? allTexts(call, [0]) : [];
-    const made = sql.length > 0 && result.kind === 'external' ? { ...result, sql } : result;
-    if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, made]);
+    const withSql = sql.length > 0 && result.kind === 'external' ? { ...result, sql } : result;
+    if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, withSql]);
     // `connection.exchange('orders', (exchange) => …)` passes its return value to the callback too.
-    else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [made]);
-    return made;
+    else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [withSql]);
+    return withSql;
   }
   const handle = foreignHandle(state, receiver.module, method, true);
   if (handle !== null) return handle;
-  if (shape === undefined && !HANDLERS_FOR_LATER.test(method) && isMadeAtTop(frame, call))
+  if (shape === undefined && !ADDS_OR_REMOVES_LISTENER.test(method) && isTopLevelWrapper(frame, call))
     return wrapAtTopLevel(state, call, unknownOf(state, receiver.module));
   const given = shape?.gives?.[method];
-  const result = HANDLERS_FOR_LATER.test(method)
+  const result = ADDS_OR_REMOVES_LISTENER.test(method)
     ? UNKNOWN
     : runCallbacks(
         state,
@@ -287,12 +287,12 @@ function callOverList(state: InterpreterState, frame: Frame, name: string, call:
 export function callSymbol(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): Value {
   const folder = loadedFolder(state, frame, module, call);
   if (folder !== null) return folder;
-  const whole = `${module}:${name}`;
+  const qualified = `${module}:${name}`;
   if (state.catalog.isScheduler(module)) {
     handOver(state, call.args);
     return unknownOf(state, module);
   }
-  if (isPipeline(whole)) {
+  if (isPipeline(qualified)) {
     runStreams(state, frame, call);
     return UNKNOWN;
   }
@@ -305,35 +305,35 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
   const transaction =
     state.catalog.transaction(`${module}:*`, name) ??
     (dot > 0 ? state.catalog.transaction(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) : undefined);
-  if (transaction !== undefined) return callTransaction(state, frame, transaction, externalOf(whole), call);
+  if (transaction !== undefined) return callTransaction(state, frame, transaction, externalOf(qualified), call);
   // The decorator keeps its factory's arguments in `extra`, keyed by index: '0', '1'.
-  if (state.catalog.makesDecorator(whole))
-    return externalOf(whole, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
+  if (state.catalog.makesDecorator(qualified))
+    return externalOf(qualified, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
   const hook = state.catalog.hookCall(`${module}:*`, name);
   if (
     hook !== undefined &&
     noteHooks(state, frame.file, hook, { args: call.args, method: name, at: call.fact }, textOf(call, [0]))
   )
     return UNKNOWN;
-  const continuation = state.catalog.continuation(whole);
+  const continuation = state.catalog.continuation(qualified);
   if (continuation !== undefined) return callContinuation(state, frame, continuation, call);
   const effect = state.catalog.effect(`${module}:*`, name);
   if (effect !== undefined && 'bus' in effect.matcher) {
-    pushPublish(state, frame, effect.matcher, externalOf(whole), call);
+    pushPublish(state, frame, effect.matcher, externalOf(qualified), call);
     return UNKNOWN;
   }
   const subscriber = state.catalog.subscriberCall(`${module}:*`, name);
-  const yields = state.catalog.result(whole);
-  if (yields !== undefined && state.catalog.type(yields)?.castBy === whole && call.args[0]?.kind === 'external')
+  const yields = state.catalog.result(qualified);
+  if (yields !== undefined && state.catalog.type(yields)?.castBy === qualified && call.args[0]?.kind === 'external')
     return call.args[0];
   if (yields !== undefined && state.catalog.type(yields)?.wraps !== undefined)
     return toWrapped(state, externalOf(yields), call.args[0]);
   // A queue may be created together with its subscriber: `queue(pack, 4)`.
-  const heard =
+  const emitter =
     yields !== undefined && state.catalog.isEmitter(yields)
       ? withIdentity(state, frame, externalOf(yields), call.fact)
-      : externalOf(whole);
-  const isNoted = subscriber !== undefined && noteSubscribers(state, frame, subscriber, heard, call);
+      : externalOf(qualified);
+  const isSubscribed = subscriber !== undefined && noteSubscribers(state, frame, subscriber, emitter, call);
   const handler = state.catalog.handler(`${module}:*`, name);
   if (handler !== undefined) callFramework(state, frame.file, externalOf(`${module}:*`), { ...call, method: name });
   pushRisk(state, frame, call);
@@ -353,17 +353,17 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
   // Any package's template tag on SQL, `` sql`INSERT …` ``, evaluates to that statement, for the client that receives it.
   if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0]))
     return call.args[0];
-  const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
+  const returned = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
   // The library returns a function that it was passed, as `fp(plugIn)` does, so that function does not run here.
-  const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && made.kind === 'function';
+  const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && returned.kind === 'function';
   if (isPassedOn) handOver(state, call.args);
-  if (isPassedOn) noteSharedPlugIn(state, module, made);
+  if (isPassedOn) noteSharedPlugIn(state, module, returned);
   // `async.waterfall([find, save], done)` runs each function until it has called back.
-  if (state.catalog.isSequencer(module) && !isNoted && !frame.registers) {
+  if (state.catalog.isSequencer(module) && !isSubscribed && !frame.registers) {
     frame.nodes.push(...untilResolved(collect(frame, () => runAll(state, frame, call, call.args))));
     return UNKNOWN;
   }
-  if (yields === undefined && !isNoted && isMadeAtTop(frame, call))
+  if (yields === undefined && !isSubscribed && isTopLevelWrapper(frame, call))
     return wrapAtTopLevel(
       state,
       call,
@@ -373,13 +373,17 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
   const service = call.args[0]?.kind === 'class' ? taggedService(state, frame.file, call.args[0].ref) : null;
   // Or it receives the function's result: `create(options, (error, broker) => …)`
   const value =
-    isNoted || isPassedOn
+    isSubscribed || isPassedOn
       ? UNKNOWN
       : runCallbacks(
           state,
           frame,
           call,
-          made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service],
+          returned.kind === 'external' && returned !== call.args[0]
+            ? [UNKNOWN, returned]
+            : service === null
+              ? []
+              : [service],
         );
   if (frame.commands !== undefined) pushCommands(state, frame, frame.commands, value, call);
   // A value that such a helper reads from a project value belongs to the project: `_.get(services, 'loans')`.
@@ -401,14 +405,14 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
       ? (foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module))
       : value;
 
-  if (made.kind === 'function' && handler?.isWaited === true) return { ...made, isWaited: true };
-  return made.kind !== 'external' || made === call.args[0]
-    ? made
-    : asMadeBy(state, frame, { made, maker: whole, call });
+  if (returned.kind === 'function' && handler?.isWaited === true) return { ...returned, isWaited: true };
+  return returned.kind !== 'external' || returned === call.args[0]
+    ? returned
+    : withCallDetails(state, frame, { made: returned, maker: qualified, call });
 }
 
 /** Adds the call's table or queue, SQL and methods to the result of a library function. */
-function asMadeBy(
+function withCallDetails(
   state: InterpreterState,
   frame: Frame,
   { made, maker, call }: { readonly made: ExternalValue; readonly maker: string; readonly call: Call },

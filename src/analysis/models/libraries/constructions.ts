@@ -20,12 +20,12 @@ export function subscribesBase(state: InterpreterState, frame: Frame, call: Call
   return (
     base !== null &&
     subscriber !== undefined &&
-    noteSubscribers(state, frame, subscriber, { ...base, target: madeFor(state, name, call.args) }, call)
+    noteSubscribers(state, frame, subscriber, { ...base, target: destinationOfNew(state, name, call.args) }, call)
   );
 }
 
 /** Returns the queue or topic that the arguments of a library's constructor name. */
-export function madeFor(state: InterpreterState, name: string, args: readonly Value[]): string | null {
+export function destinationOfNew(state: InterpreterState, name: string, args: readonly Value[]): string | null {
   const paths = state.catalog.madeFor(name);
   if (paths !== undefined) return textOf({ args }, paths);
   return args[0]?.kind === 'string' && state.catalog.isForOne(name) ? args[0].value : null;
@@ -42,12 +42,12 @@ export function externalInstance(
   const [first] = args;
   const module = name.slice(0, name.lastIndexOf(':'));
   // An async storage such as `AsyncLocalStorage` has no name, so its `target` is its allocation site.
-  const isKeeper = state.catalog.type(name)?.keeps !== undefined;
-  const own = withTypeArgs(
+  const isStorage = state.catalog.type(name)?.keeps !== undefined;
+  const typed = withTypeArgs(
     state,
     frame.file,
     externalOf(name, {
-      target: isKeeper ? `${frame.file}:${e.start}` : madeFor(state, name, args),
+      target: isStorage ? `${frame.file}:${e.start}` : destinationOfNew(state, name, args),
       extra:
         first?.kind === 'object' && state.catalog.isCommand(name)
           ? first.fields
@@ -55,9 +55,9 @@ export function externalInstance(
     }),
     e.typeArgs,
   );
-  const made = {
-    ...(own.extra === null ? withMethods(state, own, `${frame.file}:${e.start}`) : own),
-    ...(state.catalog.isForeign(own.module) ? { isMade: true } : {}),
+  const instance = {
+    ...(typed.extra === null ? withMethods(state, typed, `${frame.file}:${e.start}`) : typed),
+    ...(state.catalog.isForeign(typed.module) ? { isMade: true } : {}),
   };
   const hook = state.catalog.hookCall(name, '');
   // Options come last, whatever a constructor takes before them.
@@ -65,11 +65,11 @@ export function externalInstance(
   // A job queue may be constructed with a connection, whose transaction its jobs then join.
   const madeIn = state.catalog.type(name)?.madeIn;
   const transaction = madeIn === undefined ? undefined : jobTransaction(state, { args }, madeIn);
-  if (transaction !== undefined) return { ...made, transaction };
+  if (transaction !== undefined) return { ...instance, transaction };
   const sqlAt = state.catalog.type(name)?.sqlAt;
-  if (sqlAt !== undefined) return { ...made, sql: allTexts({ args }, [sqlAt]) };
+  if (sqlAt !== undefined) return { ...instance, sql: allTexts({ args }, [sqlAt]) };
   const subscriber = state.catalog.subscriberCall(name, '');
-  const result = withIdentity(state, frame, made, e);
+  const result = withIdentity(state, frame, instance, e);
   if (subscriber !== undefined)
     noteSubscribers(state, frame, subscriber, result, {
       fact: { ...e, kind: 'call', awaited: false, waited: false, discarded: false, kept: null, tagged: false },

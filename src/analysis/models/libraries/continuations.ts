@@ -8,8 +8,8 @@ import { collect, pushChoice } from '../../interpreter/steps.js';
 export function callContinuation(state: InterpreterState, frame: Frame, kind: 'failed' | 'either', call: Call): Value {
   const { done, failed } = kind === 'failed' ? { done: [], failed: call.args } : split(call.args);
   const value = runCallbacks(state, frame, { ...call, args: done }, []);
-  const undone = collect(frame, () => runCallbacks(state, frame, { ...call, args: failed }, []));
-  pushChoice(frame, [[], undone]);
+  const failureEffects = collect(frame, () => runCallbacks(state, frame, { ...call, args: failed }, []));
+  pushChoice(frame, [[], failureEffects]);
   return kind === 'failed' ? UNKNOWN : value;
 }
 
@@ -18,10 +18,10 @@ function split([first = UNKNOWN, second, third]: readonly Value[]): {
   readonly done: readonly Value[];
   readonly failed: readonly Value[];
 } {
-  const given = alternatives(first).find((value) => value.kind === 'object');
-  if (given?.kind !== 'object')
+  const observer = alternatives(first).find((value) => value.kind === 'object');
+  if (observer?.kind !== 'object')
     return { done: [first, ...(third === undefined ? [] : [third])], failed: second === undefined ? [] : [second] };
-  const fields = [...given.fields];
+  const fields = [...observer.fields];
   return {
     done: fields.filter(([name]) => name !== 'error').map(([, field]) => field),
     failed: fields.filter(([name]) => name === 'error').map(([, field]) => field),

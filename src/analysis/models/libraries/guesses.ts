@@ -29,7 +29,7 @@ import { allTexts } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
 import { findCompletion } from '../../interpreter/completions.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { isOfBus, isPublishByName, isStoreByName } from '../../interpreter/unknown-packages.js';
+import { mayPublishOnBusExport, isPublishByName, isStoreByName } from '../../interpreter/unknown-packages.js';
 import { pushUnreadCall, recordUnreadCall } from '../../interpreter/unread-calls.js';
 import { pushDoubt, pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import type { Program } from '../../symbols/program.js';
@@ -61,7 +61,7 @@ export function noteDoubt(
     return;
   if (closesConnections(call, name)) return;
   // What is known of the package: `neither` writes nor publishes, `no-store` may publish but never writes.
-  const about =
+  const packageKind =
     module === null
       ? undefined
       : (harmless[module] ??
@@ -70,18 +70,18 @@ export function noteDoubt(
           : state.catalog.isOnlyBus(module)
             ? ('no-store' as const)
             : undefined));
-  if (about === 'neither' || (name === 'replace' && isStringReplace(call))) return;
+  if (packageKind === 'neither' || (name === 'replace' && isStringReplace(call))) return;
   const sql = SQL_METHOD.test(name)
     ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows)
     : undefined;
   if (sql !== undefined)
     return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
   // Some method names are writes of exactly one ORM, whatever the receiver.
-  const owner =
-    about === undefined && call.receiver !== null && (call.fact.waited || hasTrailingCallback(call))
+  const ownerOrm =
+    packageKind === undefined && call.receiver !== null && (call.fact.waited || hasTrailingCallback(call))
       ? state.catalog.ownerOfWrite(name)
       : undefined;
-  if (owner !== undefined) return pushWrapperWrite(frame, name, call, { orm: owner, isPerhaps: true });
+  if (ownerOrm !== undefined) return pushWrapperWrite(frame, name, call, { orm: ownerOrm, isPerhaps: true });
   if (
     module === null &&
     call.fact.waited &&
@@ -91,14 +91,14 @@ export function noteDoubt(
       isInRepositoryGroup(call.receiver))
   )
     return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
-  if (module !== null && about === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
+  if (module !== null && packageKind === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
   if (module !== null && pushUnreadCall(state, frame, { call, module, name }) && !PUBLISH_METHOD.test(name)) return;
   if (
     module === null &&
     PUBLISH_METHOD.test(name) &&
     call.args.length > 0 &&
     (BUS_OBJECT.test(lastName(call.receiver)) ||
-      (call.receiver !== null && PUBLISH_EVENT_METHOD.test(name) && !isOwnMethod(state.program, name)))
+      (call.receiver !== null && PUBLISH_EVENT_METHOD.test(name) && !isProjectMethod(state.program, name)))
   )
     return pushWrapperPublish(state, frame, 'unknown', lastName(call.receiver), call);
   if (
@@ -106,7 +106,7 @@ export function noteDoubt(
     (PUBLISH_METHOD.test(name) || state.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))
   )
     pushDoubt(frame, call, 'publish', name, module === null && state.catalog.isPublishName(name));
-  else if (about !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
+  else if (packageKind !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
   else if (module === null && ((call.method !== null && call.fact.waited) || findCompletion(state, call) !== null))
     pushLeftOut(frame, call, namesakesOf(state, frame.home.span, name));
 }
@@ -168,7 +168,8 @@ function pushGuess(
   names: readonly [string, string],
 ): boolean {
   const isPublish =
-    isPublishByName(names, name) || (call.fact.discarded && call.args.length > 0 && isOfBus(names[1], name));
+    isPublishByName(names, name) ||
+    (call.fact.discarded && call.args.length > 0 && mayPublishOnBusExport(names[1], name));
   const isWrite =
     !isPublish &&
     (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) &&
@@ -188,12 +189,12 @@ function preparedText(receiver: Expression | null): readonly string[] {
 
 /** Whether the arguments are those of a string's `text.replace(/a/g, 'b')`. A store's `replace` takes two records and is awaited. */
 function isStringReplace({ fact: { args } }: Call): boolean {
-  const [, by] = args;
+  const [, replacement] = args;
   return (
     args.length === 2 &&
-    (by?.kind === 'string' ||
-      by?.kind === 'template' ||
-      by?.kind === 'function' ||
+    (replacement?.kind === 'string' ||
+      replacement?.kind === 'template' ||
+      replacement?.kind === 'function' ||
       args[0]?.kind === 'string' ||
       args[0]?.kind === 'other')
   );
@@ -207,7 +208,7 @@ function lastName(receiver: Expression | null): string {
 const methods = new WeakMap<Program, ReadonlySet<string>>();
 
 /** Whether any class of the project has a method of this name, whose body then shows its effects. */
-function isOwnMethod(program: Program, name: string): boolean {
+function isProjectMethod(program: Program, name: string): boolean {
   const names = getOrMake(
     methods,
     program,

@@ -22,11 +22,11 @@ export function invokeByPath(
   // The default export of `lodash/invoke` is known by its local name.
   const helper =
     (name === 'default' || name === '*') && call.fact.callee.kind === 'name' ? call.fact.callee.name : name;
-  const [given, path, ...args] = call.args;
-  if (!INVOKERS.has(helper) || given === undefined || path === undefined || path.kind === 'function') return null;
+  const [subject, path, ...args] = call.args;
+  if (!INVOKERS.has(helper) || subject === undefined || path === undefined || path.kind === 'function') return null;
   // Underscore's `invoke` is Lodash's `invokeMap`.
-  const isForEach = INVOKERS.get(helper) === true || given.kind === 'array';
-  const root = isForEach ? anyOf(given) : given;
+  const isForEach = INVOKERS.get(helper) === true || subject.kind === 'array';
+  const root = isForEach ? anyOf(subject) : subject;
   const names = namesOf(path);
   const method = names?.at(-1);
   if (names === null || method === undefined) {

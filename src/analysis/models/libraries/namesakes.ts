@@ -8,7 +8,7 @@ import type { Program } from '../../symbols/program.js';
 import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 
 /** A name shared by more functions than this does not identify the callee. */
-const MOST_NAMESAKES = 3;
+const MAX_NAMESAKES = 3;
 
 const functionsByName = oncePerObject((program: Program) =>
   groupBy(
@@ -29,7 +29,7 @@ export function namesakesOf(
   name: string,
 ): readonly FunctionFact[] {
   const all = COMMON_METHOD.test(name) ? [] : (functionsByName(program).get(name) ?? []);
-  return all.length > MOST_NAMESAKES
+  return all.length > MAX_NAMESAKES
     ? []
     : all
         .filter((each) => isTogether(file, each.file) && !(each.file === file && each.fact.start === start))

@@ -12,7 +12,7 @@ import { MODULE } from '../../symbols/keys.js';
 import { symbolKey } from '../../symbols/program.js';
 
 /** Operators whose callbacks run when an earlier step fails: `TE.orElse(undo)`, `Effect.catchTag('NotFound', tell)`. */
-const OF_FAILURES = /^(?:orElse|mapLeft|getOrElse|catch|tapError|mapError)(?![a-z])/;
+const FAILURE_OPERATOR = /^(?:orElse|mapLeft|getOrElse|catch|tapError|mapError)(?![a-z])/;
 
 /** Evaluates `pipe(order, save, TE.chain(tell))`, passing each step's result to the next. Returns null for any other call. */
 export function callPipe(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
@@ -20,20 +20,21 @@ export function callPipe(state: InterpreterState, frame: Frame, fact: CallFact):
   const before = frame.nodes.length;
   let value: Value = UNKNOWN;
   for (const [index, step] of fact.args.entries()) {
-    if (step.kind === 'call' && step.callee.kind === 'member' && OF_FAILURES.test(step.callee.name)) {
+    if (step.kind === 'call' && step.callee.kind === 'member' && FAILURE_OPERATOR.test(step.callee.name)) {
       const rejected = collect(frame, () => evaluate(state, frame, step));
       const first = frame.nodes.splice(before);
       if (first.length + rejected.length > 0) frame.nodes.push({ kind: 'chain', first, fulfilled: [], rejected });
       continue;
     }
-    const given = evaluate(state, frame, step);
-    const functions = alternatives(given).filter((each): each is FunctionValue => each.kind === 'function');
+    const stepValue = evaluate(state, frame, step);
+    const functions = alternatives(stepValue).filter((each): each is FunctionValue => each.kind === 'function');
     // The first step and library operators yield tasks, `(tools) => …`, which run without arguments. Other functions receive the piped value.
     const args = index === 0 || (step.kind === 'call' && isOfPackage(state, frame.file, step.callee)) ? [] : [value];
     const at =
       index === 0 ? fact : { ...fact, start: step.start, end: step.end, line: lineAt(state, frame.file, step.start) };
     const call: Call = { fact: at, args, receiver: null, method: null };
-    value = functions.length === 0 ? given : union(...functions.map((fn) => runInPlace(state, frame, fn, call, args)));
+    value =
+      functions.length === 0 ? stepValue : union(...functions.map((fn) => runInPlace(state, frame, fn, call, args)));
   }
   recordCall(state, frame, fact, {
     outcomes: [{ value, callee: { kind: 'unknown', text: 'pipe' }, receiver: null }],

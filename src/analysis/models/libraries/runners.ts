@@ -8,8 +8,8 @@ export function runnersOf(
   module: string,
   args: readonly Value[],
 ): ReadonlyMap<string, Value> | null {
-  const given = args.flatMap(alternatives).filter(({ kind }) => kind === 'function');
-  return given.length === 0 || !state.catalog.isForeign(module)
+  const callbacks = args.flatMap(alternatives).filter(({ kind }) => kind === 'function');
+  return callbacks.length === 0 || !state.catalog.isForeign(module)
     ? null
-    : new Map(RUNNER_METHOD.words.map((name) => [name, union(...given)]));
+    : new Map(RUNNER_METHOD.words.map((name) => [name, union(...callbacks)]));
 }

@@ -12,7 +12,7 @@ import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 import { evaluate } from '../../interpreter/evaluate.js';
 import { moduleFrame } from '../../interpreter/modules.js';
 import { summarizeFunction } from '../../interpreter/summaries.js';
-import { roundAround } from './scope-rounds.js';
+import { enclosingLoopSpan } from './scope-rounds.js';
 
 /** A call of `withOutbox`, or a method with its decorator. */
 export interface ScopeCall {
@@ -42,7 +42,7 @@ export interface ScopeCalls {
   /** Calls of `capture` and `captureCall`. */
   readonly captured: Map<string, Span>;
   /** The `captureCall` whose block is running, with the expressions in its `args`. */
-  sending: { readonly span: Span; readonly args: readonly Expression[] } | null;
+  activeCapture: { readonly span: Span; readonly args: readonly Expression[] } | null;
 }
 
 export const scopeCallsOf = modelState<ScopeCalls>(() => ({
@@ -52,7 +52,7 @@ export const scopeCallsOf = modelState<ScopeCalls>(() => ({
   commits: new Map(),
   enlisted: new Map(),
   captured: new Map(),
-  sending: null,
+  activeCapture: null,
 }));
 
 /** Records a call of the runtime, runs its callback in place, and returns its result. Functions that only wrap a value return that value. */
@@ -73,7 +73,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       return UNKNOWN;
     case 'with-outbox': {
       const events = eventsOf(fieldOf(first, 'events'));
-      const round = roundAround(state.program.facts(frame.file), span);
+      const round = enclosingLoopSpan(state.program.facts(frame.file), span);
       const scope = {
         span,
         round,
@@ -100,10 +100,10 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       return second;
     case 'capture-call': {
       captured.set(spanKey(span), span);
-      const outer = scopeCallsOf(state).sending;
-      scopeCallsOf(state).sending = { span, args: writtenArguments(call) };
+      const outer = scopeCallsOf(state).activeCapture;
+      scopeCallsOf(state).activeCapture = { span, args: argumentExpressions(call) };
       const value = run(third, itemsOf(fieldOf(second, 'args')));
-      scopeCallsOf(state).sending = outer;
+      scopeCallsOf(state).activeCapture = outer;
       return value;
     }
     case 'join-pool':
@@ -154,7 +154,7 @@ function namesExit(result: Value): boolean {
 }
 
 /** Returns the source expressions in the `args` option of a `captureCall`. */
-function writtenArguments({
+function argumentExpressions({
   fact: {
     args: [, described],
   },
@@ -170,17 +170,21 @@ export function withCapturedArguments(
   file: string,
   call: Pick<Call, 'fact' | 'args'>,
 ): Pick<Call, 'fact' | 'args'> {
-  const { sending } = scopeCallsOf(state);
+  const { activeCapture } = scopeCallsOf(state);
   const { fact } = call;
-  if (sending === null || sending.args.length !== fact.args.length || !isWithin(spanOf(file, fact), sending.span))
+  if (
+    activeCapture === null ||
+    activeCapture.args.length !== fact.args.length ||
+    !isWithin(spanOf(file, fact), activeCapture.span)
+  )
     return call;
   const isForwarded = fact.args.every((arg) => arg.kind === 'spread' && arg.of.kind === 'name');
-  return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
+  return isForwarded ? { ...call, fact: { ...fact, args: activeCapture.args } } : call;
 }
 
 /** Returns a quiet scope's protection, else undefined. The interpreter does not evaluate booleans, so `quiet` is read from the source. */
-function protectionOf(written: Expression | undefined, options: Value): Protection | undefined {
-  const quiet = written?.kind === 'object' ? written.properties.find(({ name }) => name === 'quiet')?.value : undefined;
+function protectionOf(source: Expression | undefined, options: Value): Protection | undefined {
+  const quiet = source?.kind === 'object' ? source.properties.find(({ name }) => name === 'quiet')?.value : undefined;
   const stated = textOf(fieldOf(options, 'protection'));
   if (quiet?.kind !== 'boolean' || !quiet.value) return undefined;
   return stated === 'gap' || stated === 'last-write' ? stated : 'all-writes';

@@ -3,15 +3,15 @@ import type { FileFacts, Step } from '../../../ir/facts.js';
 import { stepsBelow, visitSteps } from '../../../ir/visit.js';
 
 /** Returns the span from the first to the last call in the innermost loop around `call`. Undefined if its function has no such loop. */
-export function roundAround({ functions }: FileFacts, call: Span): Span | undefined {
+export function enclosingLoopSpan({ functions }: FileFacts, call: Span): Span | undefined {
   const [fn] = functions
     .filter(({ start, end }) => start <= call.start && call.end <= end)
     .sort((a, b) => b.start - a.start);
-  const roundsIn = (step: Step): readonly Span[] => [
-    ...stepsBelow(step).flatMap(roundsIn),
+  const loopSpansIn = (step: Step): readonly Span[] => [
+    ...stepsBelow(step).flatMap(loopSpansIn),
     ...(step.kind === 'loop' ? [extentOfCalls(call.file, step.body)] : []),
   ];
-  return fn?.body.flatMap(roundsIn).find((round) => isWithin(call, round));
+  return fn?.body.flatMap(loopSpansIn).find((round) => isWithin(call, round));
 }
 
 function extentOfCalls(file: string, steps: readonly Step[]): Span {

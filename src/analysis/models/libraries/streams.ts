@@ -10,19 +10,21 @@ import { collect } from '../../interpreter/steps.js';
 import { MODULE } from '../../symbols/keys.js';
 
 /** The methods that a stream runs, in order. In a class they begin with `_`. */
-const WORK = ['transform', 'write', 'writev', 'flush', 'final'];
+const STREAM_METHODS = ['transform', 'write', 'writev', 'flush', 'final'];
 const PIPELINES = /^(?:stream:(?:promises\.)?pipeline|pump:.*)$/;
 /** Calls that return a finite stream. A socket or consumer also emits `data`, but for the life of the process. */
 const SOURCES = /^(?:createReadStream|createInterface|pipe|stream|cursor|parse(?:File|Stream|String)?)$/;
-const FOR_EACH = new Set(['data', 'line']);
-const AT_END = new Set(['end', 'finish', 'close']);
+const ITEM_EVENTS = new Set(['data', 'line']);
+const END_EVENTS = new Set(['end', 'finish', 'close']);
 /** Maximum number of calls and variables between a listener and the source of its stream. */
-const FARTHEST = 8;
+const MAX_DEPTH = 8;
 
 /** Returns the stream methods passed as options, `new Writable({ write })`, or null for other constructors. */
 export function streamMethods(module: string, [options]: readonly Value[]): ReadonlyMap<string, Value> | null {
   if (module !== 'stream' || options?.kind !== 'object') return null;
-  return new Map([...options.fields].filter(([name]) => WORK.includes(name)).map(([name, fn]) => [`_${name}`, fn]));
+  return new Map(
+    [...options.fields].filter(([name]) => STREAM_METHODS.includes(name)).map(([name, fn]) => [`_${name}`, fn]),
+  );
 }
 
 /** Whether a library function, `module:name`, pipes its stream arguments into each other. */
@@ -35,7 +37,7 @@ export function runStreams(state: InterpreterState, frame: Frame, call: Call): v
   for (const stream of allAlternatives(call.args)) {
     const work =
       stream.kind === 'instance' || stream.kind === 'external'
-        ? WORK.flatMap((name) => alternatives(memberValue(state, frame, stream, `_${name}`)))
+        ? STREAM_METHODS.flatMap((name) => alternatives(memberValue(state, frame, stream, `_${name}`)))
         : [stream];
     const waited: Call = { ...call, fact: { ...call.fact, awaited: true, kept: null } };
     for (const fn of work)
@@ -56,18 +58,18 @@ export function followStream(state: InterpreterState, frame: Frame, call: Call):
     runStreams(state, frame, { ...call, args: allAlternatives(call.args).filter(({ kind }) => kind !== 'function') });
   const [event] = call.args;
   if ((call.method !== 'on' && call.method !== 'once') || event?.kind !== 'string') return false;
-  if (!(FOR_EACH.has(event.value) || AT_END.has(event.value)) || !isOpenedIn(frame, call.receiver)) return false;
+  if (!(ITEM_EVENTS.has(event.value) || END_EVENTS.has(event.value)) || !isOpenedIn(frame, call.receiver)) return false;
   const body = collect(frame, () => runStreams(state, frame, call));
   if (body.length > 0)
     frame.nodes.push(
-      FOR_EACH.has(event.value) ? { kind: 'loop', body, rows: null, hasItems: true } : { kind: 'inline', body },
+      ITEM_EVENTS.has(event.value) ? { kind: 'loop', body, rows: null, hasItems: true } : { kind: 'inline', body },
     );
   return true;
 }
 
 /** Whether a stream comes from one of the `SOURCES`, following local variables and chained calls. */
 function isOpenedIn(frame: Frame, stream: Expression | null, depth = 0): boolean {
-  if (stream === null || depth > FARTHEST) return false;
+  if (stream === null || depth > MAX_DEPTH) return false;
   if (stream.kind === 'name') return isOpenedIn(frame, definitionOf(frame.scope, stream.name), depth + 1);
   if (stream.kind === 'await') return isOpenedIn(frame, stream.of, depth + 1);
   const callee = stream.kind === 'call' ? stream.callee : null;

@@ -17,7 +17,7 @@ interface Service {
 }
 
 /** The wildcard that applies a hook to every action. */
-const ALL = '*';
+const ALL_ACTIONS = '*';
 
 /** Records the hooks of each action, from the service's `hooks: { after: { 'create|update': ['announce'] } }` and the action's own `hooks`. */
 export function noteActionHooks(state: InterpreterState, service: Service): void {
@@ -37,7 +37,7 @@ export function noteActionHooks(state: InterpreterState, service: Service): void
       const all = [...ofService, [name, fieldsAt(object, [callable, name, property]).get(kind) ?? UNKNOWN] as const];
       all.forEach(([names, hooks]) =>
         functionsIn(hooks, own).forEach((value) =>
-          noteHook(state, service, { action, value, isBehind: kind === after, isGeneral: names === ALL }),
+          noteHook(state, service, { action, value, isBehind: kind === after, isGeneral: names === ALL_ACTIONS }),
         ),
       );
     }

@@ -2,13 +2,19 @@
 import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { union, type Value } from '../../domain/values.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { runAlone, runGiven, toFrameworkCall, findDependentPublishes, type Followed } from './framework-calls.js';
+import {
+  runAsEntry,
+  runWithArgs,
+  toFrameworkCall,
+  findDependentPublishes,
+  type HandlerEffects,
+} from './framework-calls.js';
 import { middlewareState } from './middlewares.js';
 import { findOrder, type Layer } from './routers.js';
-import { toArguments, type Left, type Visit } from './visits.js';
+import { toArguments, type RequestAssignment, type Visit } from './visits.js';
 
 /** A middleware that applies to a route. `isLater`: it was added after the route, and runs when the route calls `next()`. */
-interface Covering {
+interface RouteMiddleware {
   readonly layer: Layer;
   readonly isLater: boolean;
 }
@@ -17,13 +23,17 @@ interface Covering {
 const ERROR_HANDLER_ARITY = 4;
 
 /** Returns the routes that write and set a value on the request, with the middleware publishes that depend on it. Call it after all functions have run. */
-export function followRoutes(state: InterpreterState): Followed[] {
+export function followRoutes(state: InterpreterState): HandlerEffects[] {
   const publishing = [...middlewareState(state).used.values()].filter(
     (layer) =>
       !isErrorMiddleware(state, layer) &&
       hasKind(
         kindsIn(
-          runAlone(state, layer.value, toArguments(state, layer.given, toVisit({ layer, isLater: false }, new Map()))),
+          runAsEntry(
+            state,
+            layer.value,
+            toArguments(state, layer.given, toVisit({ layer, isLater: false }, new Map())),
+          ),
         ),
         'publish',
       ),
@@ -45,35 +55,49 @@ export function isErrorMiddleware({ program }: InterpreterState, { routing, valu
 }
 
 /** Runs a route twice: first to collect what it sets on the request, then with the middlewares inserted at each assignment. */
-function followRoute(state: InterpreterState, { value, given }: Layer, covering: readonly Covering[]): Followed[] {
-  const run = (visit: Visit): readonly Node[] => runAlone(state, value, toArguments(state, given, visit));
+function followRoute(
+  state: InterpreterState,
+  { value, given }: Layer,
+  covering: readonly RouteMiddleware[],
+): HandlerEffects[] {
+  const run = (visit: Visit): readonly Node[] => runAsEntry(state, value, toArguments(state, given, visit));
   // Every value that the route sets, by slot (a property of a request object).
-  const all = new Map<string, Value>();
-  let goesOn = false;
-  const own = run({
+  const assigned = new Map<string, Value>();
+  let callsNext = false;
+  const routeEffects = run({
     onNext: () => {
-      goesOn = true;
+      callsNext = true;
     },
-    onLeft: (_, left) => all.set(left.slot, union(all.get(left.slot) ?? left.value, left.value)),
+    onAssign: (_, left) => assigned.set(left.slot, union(assigned.get(left.slot) ?? left.value, left.value)),
   });
-  if (all.size === 0 || !hasKind(kindsIn(own), 'write')) return [];
+  if (assigned.size === 0 || !hasKind(kindsIn(routeEffects), 'write')) return [];
   // A publish may depend on several slots, such as a topic and a message: report it at the first assignment only. Maps call paths to slots.
   const slots = new Map<string, string>();
-  const onLeft = (frame: Frame, { slot, value: left, ...at }: Left): void => {
-    for (const each of covering.filter(({ isLater }) => goesOn || !isLater)) {
+  const onLeft = (frame: Frame, { slot, value: left, ...at }: RequestAssignment): void => {
+    for (const each of covering.filter(({ isLater }) => callsNext || !isLater)) {
       const { layer } = each;
-      const { body, ways } = findDependentPublishes(left, (seen) =>
-        runGiven(state, layer.value, toArguments(state, layer.given, toVisit(each, new Map(all).set(slot, seen)))),
+      const { body, publishes } = findDependentPublishes(left, (seen) =>
+        runWithArgs(
+          state,
+          layer.value,
+          toArguments(state, layer.given, toVisit(each, new Map(assigned).set(slot, seen))),
+        ),
       );
-      const first = new Map([...ways].filter(([way]) => (slots.get(way) ?? slot) === slot));
-      for (const way of first.keys()) slots.set(way, slot);
-      if (first.size > 0)
+      const unreported = new Map([...publishes].filter(([way]) => (slots.get(way) ?? slot) === slot));
+      for (const way of unreported.keys()) slots.set(way, slot);
+      if (unreported.size > 0)
         frame.nodes.push(
-          toFrameworkCall(state, layer.value, { ...at, body, ways: first, caller: frame.home, isBehind: true }),
+          toFrameworkCall(state, layer.value, {
+            ...at,
+            body,
+            publishes: unreported,
+            caller: frame.home,
+            isBehind: true,
+          }),
         );
     }
   };
-  const nodes = run({ onLeft });
+  const nodes = run({ onAssign: onLeft });
   return slots.size === 0 ? [] : [{ value, nodes }];
 }
 
@@ -84,19 +108,19 @@ function toVisit(
       routing: { behind },
     },
     isLater,
-  }: Covering,
+  }: RouteMiddleware,
   left: ReadonlyMap<string, Value>,
 ): Visit {
   // `behind` says which part of a middleware runs after the route: all of it, the code after `next()`, or listeners of these events.
-  if (isLater || behind === 'all') return { left, isBehind: true };
+  if (isLater || behind === 'all') return { left, isAfterRoute: true };
   const visit: Visit =
     behind === 'next'
       ? {
           left,
           onNext: () => {
-            visit.isBehind = true;
+            visit.isAfterRoute = true;
           },
         }
-      : { left, ends: behind };
+      : { left, endEvents: behind };
   return visit;
 }

@@ -16,9 +16,9 @@ export interface Completion extends HandlerHook {
   readonly queue: string | null;
 }
 
-const LISTENS = new Set(['on', 'once', 'addListener']);
+const LISTEN_METHODS = new Set(['on', 'once', 'addListener']);
 /** A completion listener runs after the processor, and receives `(job, result)`. */
-const BEHIND_JOB = { isBehind: true, given: (result: Value): readonly Value[] => [UNKNOWN, result] };
+const AFTER_JOB = { isBehind: true, given: (result: Value): readonly Value[] => [UNKNOWN, result] };
 
 /** Records a listener for successful jobs: `worker.on('completed', notify)`. */
 export function noteCompletion(
@@ -29,13 +29,13 @@ export function noteCompletion(
   const [completes, value] = [state.catalog.type(`${receiver.module}:${receiver.type}`)?.completes, call.args[1]];
   if (
     value?.kind !== 'function' ||
-    !LISTENS.has(call.method ?? '') ||
+    !LISTEN_METHODS.has(call.method ?? '') ||
     completes?.events.includes(textOf(call, [0]) ?? '') !== true
   )
     return;
   const [span, queue] = [spanOf(frame.file, call.fact), receiver.target];
   keepBest(middlewareState(state).completions, `${spanKey(span)}:${queue ?? ''}:${closureKey(value)}`, {
-    ...BEHIND_JOB,
+    ...AFTER_JOB,
     value,
     span,
     line: call.fact.line,
@@ -61,8 +61,8 @@ function findProcessors(
     (each) => each.bus === bus && packageOf(each.span.file) === packageOf(file),
   );
   if (queue !== null) return all.filter(({ destination }) => destination === queue);
-  const near = all.filter(({ span }) => span.file === file);
-  return near.length === 1 ? near : [];
+  const inSameFile = all.filter(({ span }) => span.file === file);
+  return inSameFile.length === 1 ? inSameFile : [];
 }
 
 /** Records the completion listeners that a decorator declares in a processor's class: `@OnWorkerEvent('completed')`. */
@@ -83,7 +83,7 @@ export function noteDecoratedCompletions(
     });
     if (decorator !== undefined)
       noteHooked(state, processor, {
-        ...BEHIND_JOB,
+        ...AFTER_JOB,
         value: { ...processor, id },
         span: spanOf(file, decorator),
         line: decorator.line,

@@ -18,27 +18,27 @@ import { spanKey } from '../../symbols/keys.js';
 import type { At } from './middlewares.js';
 
 /** A handler and its effects, including those of its middlewares and hooks. */
-export interface Followed {
+export interface HandlerEffects {
   readonly value: FunctionValue;
   readonly nodes: readonly Node[];
 }
 
 /** A middleware's effects, and its publishes that concern the handler, keyed by call path. */
-export interface Telling {
+export interface MiddlewareEffects {
   readonly body: readonly Node[];
-  readonly ways: ReadonlyMap<string, PublishEffect>;
+  readonly publishes: ReadonlyMap<string, PublishEffect>;
 }
 
 /** An event id that tags the value that the handler set. A publish with this `event` has that value as its message. */
-const LEFT = 'left by the handler';
+const HANDLER_VALUE = 'left by the handler';
 /** Maximum number of publishes examined per middleware. */
-const MOST_WAYS = 200;
+const MAX_PUBLISHES = 200;
 
 /** The call nodes built by `toFrameworkCall`. `isBehind`: the middleware runs after the handler. */
-const tellings = new WeakMap<CallNode, Telling & { readonly isBehind: boolean }>();
+const frameworkCalls = new WeakMap<CallNode, MiddlewareEffects & { readonly isBehind: boolean }>();
 
 /** Returns the effects of a function that a framework calls with these arguments. */
-export function runGiven(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
+export function runWithArgs(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
   return summarizeFunction(state, {
     value,
     args: givenTo(value, args),
@@ -47,42 +47,42 @@ export function runGiven(state: InterpreterState, value: FunctionValue, args: re
   }).nodes;
 }
 
-/** Like `runGiven`, but with a fresh step budget. Returns no effects if the analysis fails. */
-export function runAlone(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
-  return guarded(state, value.file, () => runGiven(state, value, args), []);
+/** Like `runWithArgs`, but with a fresh step budget. Returns no effects if the analysis fails. */
+export function runAsEntry(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
+  return guarded(state, value.file, () => runWithArgs(state, value, args), []);
 }
 
 /** Indexes the publishes in an effect tree by call path. */
-export function indexPublishes(body: readonly Node[]): Telling {
+export function indexPublishes(body: readonly Node[]): MiddlewareEffects {
   const ways = new Map<string, PublishEffect>();
-  let left = MOST_WAYS;
-  const visit = (nodes: readonly Node[], way: string): void => {
+  let remaining = MAX_PUBLISHES;
+  const visit = (nodes: readonly Node[], path: string): void => {
     for (const node of nodes) {
-      if (left <= 0 || !hasKind(kindsIn([node]), 'publish')) continue;
+      if (remaining <= 0 || !hasKind(kindsIn([node]), 'publish')) continue;
       if (node.kind === 'publish') {
-        ways.set(`${way}${spanKey(node.span)}>`, node);
-        left -= 1;
+        ways.set(`${path}${spanKey(node.span)}>`, node);
+        remaining -= 1;
       }
-      for (const inner of childrenOf(node)) visit(inner, node.kind === 'call' ? `${way}${spanKey(node.span)}>` : way);
+      for (const inner of childrenOf(node)) visit(inner, node.kind === 'call' ? `${path}${spanKey(node.span)}>` : path);
     }
   };
   visit(body, '');
-  return { body, ways };
+  return { body, publishes: ways };
 }
 
 /**
  * Runs a middleware with and without a value that the handler set (`res.locals.event`). Returns the publishes that send the
  * value, need it to run, or change destination with it. Unconditional ones, such as an access log, are dropped.
  */
-export function findDependentPublishes(left: Value, run: (left: Value) => readonly Node[]): Telling {
-  const without = indexPublishes(run(NOTHING)).ways;
+export function findDependentPublishes(left: Value, run: (left: Value) => readonly Node[]): MiddlewareEffects {
+  const without = indexPublishes(run(NOTHING)).publishes;
   const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
-  const { body, ways } = indexPublishes(run(isData ? { kind: 'event', id: LEFT, of: left } : left));
+  const { body, publishes } = indexPublishes(run(isData ? { kind: 'event', id: HANDLER_VALUE, of: left } : left));
   return {
     body,
-    ways: new Map(
-      [...ways].filter(
-        ([way, { event, destination }]) => event === LEFT || without.get(way)?.destination !== destination,
+    publishes: new Map(
+      [...publishes].filter(
+        ([way, { event, destination }]) => event === HANDLER_VALUE || without.get(way)?.destination !== destination,
       ),
     ),
   };
@@ -92,7 +92,12 @@ export function findDependentPublishes(left: Value, run: (left: Value) => readon
 export function toFrameworkCall(
   state: InterpreterState,
   { file, id }: FunctionValue,
-  { span, line, caller, ...telling }: At & Telling & { readonly caller: FunctionRef; readonly isBehind: boolean },
+  {
+    span,
+    line,
+    caller,
+    ...effects
+  }: At & MiddlewareEffects & { readonly caller: FunctionRef; readonly isBehind: boolean },
 ): Node {
   const callee = functionRef(state, file, state.program.functionFact(file, id));
   const call: CallNode = {
@@ -103,13 +108,13 @@ export function toFrameworkCall(
     callee,
     home: callee,
     detached: false,
-    body: telling.body,
+    body: effects.body,
     isGuess: false,
     bus: 'the framework',
     result: 'dropped',
     args: [],
   };
-  tellings.set(call, telling);
+  frameworkCalls.set(call, effects);
   return { kind: 'inline', body: [call] };
 }
 
@@ -121,12 +126,12 @@ export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pa
       publish: { stack, effect },
       order,
     } = pair;
-    const at = stack.findIndex((call) => tellings.has(call));
-    const telling = stack[at] === undefined ? undefined : tellings.get(stack[at]);
-    if (telling === undefined || write.stack.some((call) => tellings.has(call))) return [];
-    const way = [...stack.slice(at + 1), effect].map(({ span }) => `${spanKey(span)}>`).join('');
-    if (![...telling.ways.keys()].some((each) => way.startsWith(each))) return [];
-    if (!telling.isBehind || order === 'committed' || !write.effect.awaited) return [pair];
+    const at = stack.findIndex((call) => frameworkCalls.has(call));
+    const middleware = stack[at] === undefined ? undefined : frameworkCalls.get(stack[at]);
+    if (middleware === undefined || write.stack.some((call) => frameworkCalls.has(call))) return [];
+    const path = [...stack.slice(at + 1), effect].map(({ span }) => `${spanKey(span)}>`).join('');
+    if (![...middleware.publishes.keys()].some((each) => path.startsWith(each))) return [];
+    if (!middleware.isBehind || order === 'committed' || !write.effect.awaited) return [pair];
     // The middleware runs after the handler's commit, even if its call node sits at an assignment inside the transaction.
     const commit = write.transaction === null ? null : findCommit(nodes, write.transaction);
     return [commit === undefined ? pair : { ...pair, order: 'committed', commit }];
@@ -140,7 +145,7 @@ function findCommit(nodes: readonly Node[], transaction: Transaction): Commit | 
     for (const node of list) {
       if ((node.kind === 'commit' || node.kind === 'scope') && node.transaction === transaction)
         return { span: node.span ?? transaction.site.span, line: node.line, isEnd: node.kind === 'scope' };
-      if (node.kind !== 'call' || !tellings.has(node)) childrenOf(node).forEach((inner) => lists.add(inner));
+      if (node.kind !== 'call' || !frameworkCalls.has(node)) childrenOf(node).forEach((inner) => lists.add(inner));
     }
   }
   return undefined;

@@ -5,12 +5,12 @@ import { closureKey } from '../../interpreter/closures.js';
 import { functionRef, type InterpreterState } from '../../interpreter/state.js';
 import { functionKey, spanKey } from '../../symbols/keys.js';
 import {
-  runAlone,
+  runAsEntry,
   toFrameworkCall,
   indexPublishes,
   findDependentPublishes,
-  type Followed,
-  type Telling,
+  type HandlerEffects,
+  type MiddlewareEffects,
 } from './framework-calls.js';
 import { keepBest, middlewareState, type At } from './middlewares.js';
 
@@ -30,12 +30,12 @@ export interface Hooked extends HandlerHook {
   readonly handler: FunctionValue;
 }
 
-/** The result of interpreting a hook and its handler. `telling` has the hook's effects. */
-interface Ran {
+/** The result of interpreting a hook and its handler. `effects` has the hook's effects. */
+interface HookRun {
   readonly hook: Hooked;
-  readonly telling: Telling;
+  readonly effects: MiddlewareEffects;
   /** The call paths and destinations of the hook's publishes, for comparing hooks. */
-  readonly says: string;
+  readonly signature: string;
   /** The handler's effects. */
   readonly nodes: readonly Node[];
 }
@@ -50,54 +50,54 @@ export function noteHooked(state: InterpreterState, handler: FunctionValue, hook
 }
 
 /** Returns the handlers that write and have a hook that publishes. For a general hook, only publishes that depend on the result count. Call it after all functions have run. */
-export function followHooks(state: InterpreterState): Followed[] {
+export function followHooks(state: InterpreterState): HandlerEffects[] {
   const all = [...middlewareState(state).hooked.values()].flatMap((hook) => runHooked(state, hook));
-  return all.filter(writes).flatMap((ran): Followed[] => {
+  return all.filter(handlerWrites).flatMap((ran): HandlerEffects[] => {
     const {
       hook: { value, given, handler, isBehind, span, line },
       nodes,
     } = ran;
-    const telling = isGeneral(ran, all)
-      ? findDependentPublishes(UNKNOWN, (result) => runAlone(state, value, given(result)))
-      : ran.telling;
-    if (telling.ways.size === 0) return [];
+    const relevant = isGeneral(ran, all)
+      ? findDependentPublishes(UNKNOWN, (result) => runAsEntry(state, value, given(result)))
+      : ran.effects;
+    if (relevant.publishes.size === 0) return [];
     const caller = functionRef(state, handler.file, state.program.functionFact(handler.file, handler.id));
     // Reports quote a finding's first call from the handler's file, so a hook registered elsewhere is located at the handler.
     const at = span.file === caller.file ? { span, line } : { span: caller.span, line: caller.line };
-    const call = toFrameworkCall(state, value, { ...at, ...telling, caller, isBehind });
+    const call = toFrameworkCall(state, value, { ...at, ...relevant, caller, isBehind });
     return [{ value: handler, nodes: isBehind ? [{ kind: 'inline', body: nodes }, call] : [call, ...nodes] }];
   });
 }
 
-function runHooked(state: InterpreterState, hook: Hooked): Ran[] {
+function runHooked(state: InterpreterState, hook: Hooked): HookRun[] {
   const { value, given, handler } = hook;
-  const telling = indexPublishes(runAlone(state, value, given(UNKNOWN)));
-  if (telling.ways.size === 0) return [];
-  const says = [...telling.ways].map(([way, { destination }]) => way + (destination ?? '')).join();
+  const telling = indexPublishes(runAsEntry(state, value, given(UNKNOWN)));
+  if (telling.publishes.size === 0) return [];
+  const says = [...telling.publishes].map(([way, { destination }]) => way + (destination ?? '')).join();
   return [
     {
       hook,
-      telling,
-      says,
-      nodes: runAlone(state, handler, state.handlers.get(functionKey(handler.file, handler.id)) ?? []),
+      effects: telling,
+      signature: says,
+      nodes: runAsEntry(state, handler, state.handlers.get(functionKey(handler.file, handler.id)) ?? []),
     },
   ];
 }
 
-function writes({ nodes }: Ran): boolean {
+function handlerWrites({ nodes }: HookRun): boolean {
   return hasKind(kindsIn(nodes), 'write');
 }
 
 /** Whether a hook is general, like an access log: it publishes the same for several handlers of one registration, or for a handler that does not write. */
-function isGeneral({ hook, says }: Ran, all: readonly Ran[]): boolean {
+function isGeneral({ hook, signature }: HookRun, all: readonly HookRun[]): boolean {
   const isOther = ({ handler }: Hooked): boolean => closureKey(handler) !== closureKey(hook.handler);
   return (
     hook.isGeneral ??
     all.some(
       (other) =>
-        other.says === says &&
+        other.signature === signature &&
         isOther(other.hook) &&
-        (!writes(other) || spanKey(other.hook.span) === spanKey(hook.span)),
+        (!handlerWrites(other) || spanKey(other.hook.span) === spanKey(hook.span)),
     )
   );
 }

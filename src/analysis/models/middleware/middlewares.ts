@@ -1,6 +1,6 @@
 import type { Span } from '../../../core/place.js';
 import type { FunctionValue } from '../../domain/values.js';
-import { knownNames } from '../../interpreter/closures.js';
+import { countKnownVariables } from '../../interpreter/closures.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Completion } from './completed-jobs.js';
 import type { Hooked } from './hooked-handlers.js';
@@ -44,7 +44,7 @@ function noMiddlewares(): Middlewares {
 /** Stores a registration. If it is evaluated several times, the closure with the most known variables wins. */
 export function keepBest<T extends { readonly value: FunctionValue }>(all: Map<string, T>, key: string, one: T): void {
   const known = all.get(key);
-  if (known === undefined || knownNames(known.value) < knownNames(one.value)) all.set(key, one);
+  if (known === undefined || countKnownVariables(known.value) < countKnownVariables(one.value)) all.set(key, one);
 }
 
 export const middlewareState = modelState(noMiddlewares);

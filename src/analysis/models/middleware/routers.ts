@@ -31,7 +31,7 @@ export interface Layer extends Mount {
 
 const UNKNOWN_SEGMENTS = '${}';
 /** Maximum nesting depth of routers. */
-const DEEPEST = 6;
+const MAX_DEPTH = 6;
 
 /** Records what a call adds to an application or router. Returns the router that it creates, or null. */
 export function noteRouting(
@@ -58,7 +58,7 @@ export function noteRouting(
   const isUse = method === routing.use && (routing.events?.includes(textOf(call, [0]) ?? '') ?? true);
   const layers = isUse ? middlewares.used : routing.routes.includes(method) ? middlewares.routes : null;
   if (layers === middlewares.routes) noteOwnHooks(state, call, routing);
-  for (const value of call.args.flatMap(alternatives).flatMap(partsOf)) {
+  for (const value of call.args.flatMap(alternatives).flatMap(handlersIn)) {
     if (value.kind === 'function' && layers !== null)
       keepBest(layers, `${key}:${closureKey(value)}`, {
         ...mount,
@@ -75,11 +75,11 @@ export function noteRouting(
 
 /** Records the hooks in a route's options, which run after it: `app.post('/orders', { onResponse: tell }, place)`. */
 function noteOwnHooks(state: InterpreterState, { args }: Call, { events = [] }: Routing): void {
-  const handler = args.flatMap(partsOf).findLast((value) => value.kind === 'function');
+  const handler = args.flatMap(handlersIn).findLast((value) => value.kind === 'function');
   const hooks = args.flatMap((arg) =>
     arg.kind === 'object' ? events.flatMap((event) => arg.fields.get(event) ?? []) : [],
   );
-  for (const value of hooks.flatMap(partsOf)) {
+  for (const value of hooks.flatMap(handlersIn)) {
     if (handler === undefined || value.kind !== 'function') continue;
     const fact = state.program.functionFact(value.file, value.id);
     noteHooked(state, handler, {
@@ -100,7 +100,7 @@ export function noteSharedPlugIn(state: InterpreterState, module: string, { file
 }
 
 /** Returns the possible handlers in an argument: an array's items, an object's `handler`, or the argument itself. */
-function partsOf(value: Value): readonly Value[] {
+function handlersIn(value: Value): readonly Value[] {
   return value.kind === 'array'
     ? value.items
     : [(value.kind === 'object' ? value.fields.get('handler') : undefined) ?? value];
@@ -119,19 +119,19 @@ export function findOrder(state: InterpreterState, middleware: Layer, route: Lay
   const routers = routersOf(state, middleware.router, 0);
   if (routers.includes(null) && state.packageOf(middleware.span.file) === state.packageOf(route.span.file))
     return 'before';
-  const met = waysTo(state, route, 0).filter(
+  const matching = mountsUpward(state, route, 0).filter(
     ({ router, path }) => routers.includes(router) && covers(middleware, path),
   );
-  if (met.length === 0) return null;
+  if (matching.length === 0) return null;
   return middleware.routing.behind !== 'all' &&
-    met.every(({ within, span }) => within === middleware.within && span.end < middleware.span.end)
+    matching.every(({ within, span }) => within === middleware.within && span.end < middleware.span.end)
     ? 'behind'
     : 'before';
 }
 
 /** Returns the routers that a router's hooks apply to: itself or, for `fp(plugIn)`, its parents. A null item means the whole application (autoloaded). */
 function routersOf(state: InterpreterState, router: string, depth: number): readonly (string | null)[] {
-  if (!middlewareState(state).shared.has(router) || depth > DEEPEST) return [router];
+  if (!middlewareState(state).shared.has(router) || depth > MAX_DEPTH) return [router];
   const above = middlewareState(state).mounts.get(router);
   return above === undefined
     ? [router, null]
@@ -139,16 +139,16 @@ function routersOf(state: InterpreterState, router: string, depth: number): read
 }
 
 /** Returns a route's path relative to its own router and to each ancestor. */
-function waysTo(state: InterpreterState, mount: Mount, depth: number): readonly Mount[] {
+function mountsUpward(state: InterpreterState, mount: Mount, depth: number): readonly Mount[] {
   const above =
-    depth > DEEPEST
+    depth > MAX_DEPTH
       ? []
       : [...(middlewareState(state).mounts.get(mount.router)?.values() ?? [])].filter(
           ({ router }) => router !== mount.router,
         );
   return [
     mount,
-    ...above.flatMap((each) => waysTo(state, { ...each, path: [...each.path, ...mount.path] }, depth + 1)),
+    ...above.flatMap((each) => mountsUpward(state, { ...each, path: [...each.path, ...mount.path] }, depth + 1)),
   ];
 }
 

@@ -10,7 +10,7 @@ import { spanOf } from '../../symbols/keys.js';
 import { middlewareState, type At } from './middlewares.js';
 
 /** A route's assignment to a request object: `res.locals.event = …`. */
-export interface Left extends At {
+export interface RequestAssignment extends At {
   /** The object's type and the property's name, as `type.name`. */
   readonly slot: string;
   readonly value: Value;
@@ -20,23 +20,23 @@ export interface Left extends At {
 export interface Visit {
   /** The values that the route set, by slot. */
   readonly left?: ReadonlyMap<string, Value>;
-  /** The route has finished, so `left` is visible. */
-  isBehind?: boolean;
+  /** The route has finished, so `assigned` is visible. */
+  isAfterRoute?: boolean;
   /** Response events, such as `finish`, whose listeners run after the route. */
-  readonly ends?: readonly string[];
+  readonly endEvents?: readonly string[];
   readonly onNext?: () => void;
-  readonly onLeft?: (frame: Frame, left: Left) => void;
+  readonly onAssign?: (frame: Frame, assigned: RequestAssignment) => void;
 }
 
 /** `next` is modelled as a method of the request with this name, so that its calls reach `callInVisit`. */
 const NEXT = '(next)';
 
 /** Returns the request objects and `next`. A unique token on the objects keeps memoized runs apart. */
-export function toArguments(state: InterpreterState, given: readonly Value[], visit: Visit): readonly Value[] {
+export function toArguments(state: InterpreterState, frameworkArgs: readonly Value[], visit: Visit): readonly Value[] {
   const { visits } = middlewareState(state);
   const token = `request ${visits.size}`;
   visits.set(token, visit);
-  const objects = given.flatMap((value) => (value.kind === 'external' ? [{ ...value, token }] : []));
+  const objects = frameworkArgs.flatMap((value) => (value.kind === 'external' ? [{ ...value, token }] : []));
   return objects[0] === undefined ? [] : [...objects, { kind: 'method', object: objects[0], name: NEXT }];
 }
 
@@ -48,7 +48,7 @@ function visitOf(state: InterpreterState, { token }: ExternalValue): Visit | und
 /** Returns a property that the route set on a request object, if the reading code runs after the route. */
 export function findRequestProperty(state: InterpreterState, object: ExternalValue, name: string): Value | undefined {
   const visit = visitOf(state, object);
-  return visit?.isBehind === true ? visit.left?.get(`${object.type}.${name}`) : undefined;
+  return visit?.isAfterRoute === true ? visit.left?.get(`${object.type}.${name}`) : undefined;
 }
 
 /** Records an assignment to a request object. Skips those in a `catch`, which describe a failure, and empty arrays, which are tracked where they are filled. */
@@ -62,7 +62,7 @@ export function recordRequestProperty(
     at,
   }: { readonly object: ExternalValue; readonly name: string; readonly value: Value; readonly at: Range },
 ): void {
-  const onLeft = visitOf(state, object)?.onLeft;
+  const onLeft = visitOf(state, object)?.onAssign;
   if (
     onLeft === undefined ||
     value.kind === 'undefined' ||
@@ -96,10 +96,10 @@ export function callInVisit(
     return UNKNOWN;
   }
   if (name === null) return null;
-  if (shape?.endsWith !== undefined && visit.ends?.includes(name) === true) {
-    visit.isBehind = true;
+  if (shape?.endsWith !== undefined && visit.endEvents?.includes(name) === true) {
+    visit.isAfterRoute = true;
     runCallbacks(state, { ...frame, registers: false }, call, []);
-    visit.isBehind = false;
+    visit.isAfterRoute = false;
     return receiver;
   }
   // Setters and getters such as `c.set('event', value)` and `c.get('event')` count as property accesses.

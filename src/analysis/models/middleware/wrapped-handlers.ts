@@ -21,9 +21,9 @@ const HANDLER = '(handler)';
 const hooksOf = new WeakMap<ReadonlyMap<string, Value>, readonly HandlerHook[]>();
 
 /** Returns the wrapper that a package builds around a handler: `middy(place)`. */
-export function toWrapped(state: InterpreterState, made: ExternalValue, handler: Value = UNKNOWN): ExternalValue {
+export function toWrapped(state: InterpreterState, wrapper: ExternalValue, handler: Value = UNKNOWN): ExternalValue {
   handOver(state, [handler]);
-  return { ...made, extra: new Map([[HANDLER, handler]]) };
+  return { ...wrapper, extra: new Map([[HANDLER, handler]]) };
 }
 
 /** Evaluates a call on a wrapper: `wrapper(event)` (method '') runs the handler; `.use({ after })` and `.handler(fn)` return an updated wrapper. */

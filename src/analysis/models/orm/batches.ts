@@ -8,9 +8,9 @@ import type { Frame } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
 
 /** Records the list in `$transaction([…])`. Returns its body: the arguments' effects, to which earlier writes are added later. */
-export function noteBatch(frame: Frame, list: Value, ofArguments: readonly Node[]): readonly Node[] {
+export function noteBatch(frame: Frame, list: Value, argumentEffects: readonly Node[]): readonly Node[] {
   const items = allAlternatives(allAlternatives([list]).flatMap((each) => (each.kind === 'array' ? each.items : [])));
-  const body = [...ofArguments];
+  const body = [...argumentEffects];
   frame.batches.push({ writes: new Set(items.flatMap((item) => (item.kind === 'written' ? [item.write] : []))), body });
   return body;
 }
@@ -22,19 +22,24 @@ export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
     if (e.kind === 'await') awaited.push(spanOf(frame.file, e));
   });
   for (const { writes, body } of frame.batches) {
-    const isOfBatch = (node: Node): boolean =>
+    const hasOnlyBatchWrites = (node: Node): boolean =>
       node.kind === 'write'
         ? writes.has(node)
-        : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(isOfBatch));
-    const isPrepared = (node: Node): boolean => {
+        : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(hasOnlyBatchWrites));
+    const belongsInBatch = (node: Node): boolean => {
       if (node.kind !== 'call') return writes.has(node);
       // The same helper may also be called outside the batch: skip a call whose result is awaited, returned or dropped.
       if (node.result !== undefined || awaited.some((span) => isWithin(node.span, span))) return false;
       const kinds = kindsIn([node]);
-      return hasKind(kinds, 'write') && !hasKind(kinds, 'publish') && !hasKind(kinds, 'transaction') && isOfBatch(node);
+      return (
+        hasKind(kinds, 'write') &&
+        !hasKind(kinds, 'publish') &&
+        !hasKind(kinds, 'transaction') &&
+        hasOnlyBatchWrites(node)
+      );
     };
     const taken: Node[] = [];
-    frame.nodes = takeOut(frame.nodes, isPrepared, taken);
+    frame.nodes = takeOut(frame.nodes, belongsInBatch, taken);
     body.unshift(...taken);
   }
 }

@@ -39,9 +39,9 @@ export function asNewRow<Made extends Value>({ program }: InterpreterState, made
 }
 
 /** Returns the entity from `create(…)`. If its class is unknown, as in a base repository, it may be an active record. For a plain row with an event's columns, returns the argument. */
-export function createdValue(state: InterpreterState, frame: Frame, receiver: ExternalValue, given: Value): Value {
+export function createdValue(state: InterpreterState, frame: Frame, receiver: ExternalValue, fields: Value): Value {
   const entity = asNewRow(state, entityValue(state, frame, receiver, undefined));
-  if (entity.kind === 'unknown' && receiver.target !== null && isNewEvent(receiver.target, [given])) return given;
+  if (entity.kind === 'unknown' && receiver.target !== null && isNewEvent(receiver.target, [fields])) return fields;
   const creates = state.catalog.type(`${receiver.module}:${receiver.type}`)?.creates;
   const isKnown =
     receiver.entity !== undefined ||
@@ -53,10 +53,10 @@ export function createdValue(state: InterpreterState, frame: Frame, receiver: Ex
 
 /** Returns the class of this name closest to `file`, since each service in a repository may define its own. */
 function nearestClass(state: InterpreterState, file: string, name: string): ClassRef | null {
-  const folders = (other: string): number => {
+  const sharedDepth = (other: string): number => {
     const [a, b] = [file.split('/'), other.split('/')];
     return a.findIndex((part, index) => part !== b[index]);
   };
-  const [best] = state.program.classesNamed(name).toSorted((a, b) => folders(b.file) - folders(a.file));
+  const [best] = state.program.classesNamed(name).toSorted((a, b) => sharedDepth(b.file) - sharedDepth(a.file));
   return best ?? null;
 }

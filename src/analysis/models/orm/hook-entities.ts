@@ -35,11 +35,11 @@ export function entitiesOfOwners(
   state: InterpreterState,
   owners: readonly (ExternalValue | string | null)[],
 ): readonly string[] {
-  const each = owners.map((owner): readonly string[] => {
+  const perOwner = owners.map((owner): readonly string[] => {
     if (owner === null) return [];
     if (typeof owner === 'string') return [owner];
     if (owner.heir !== undefined) return entitiesOfClass(state, owner.heir);
     return [...(owner.target === null ? [] : [owner.target]), ...modelsOf(owner)];
   });
-  return each.some((entities) => entities.length === 0) ? [] : each.flat();
+  return perOwner.some((entities) => entities.length === 0) ? [] : perOwner.flat();
 }

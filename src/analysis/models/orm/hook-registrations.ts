@@ -2,17 +2,17 @@ import type { HookCall, HookEvent } from '../../../adapters/adapter.js';
 import type { DecoratorFact, FileFacts } from '../../../ir/facts.js';
 import { alternatives, externalOf, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import { argument } from '../../interpreter/arguments.js';
-import { handOver, knownNames } from '../../interpreter/closures.js';
+import { handOver, countKnownVariables } from '../../interpreter/closures.js';
 import { evaluate } from '../../interpreter/evaluate.js';
 import { instanceOf } from '../../interpreter/instances.js';
 import { withMethods } from '../../interpreter/model-methods.js';
 import { moduleFrame } from '../../interpreter/modules.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
-import { ormHooks, type GivenHook, type Hook } from './hooks.js';
+import { ormHooks, type CallbackHook, type Hook } from './hooks.js';
 
 /** A call or decorator that registers ORM hooks. */
-interface HookingCall {
+interface Registration {
   readonly args: readonly Value[];
   readonly method: string;
   readonly at: Hook['at'];
@@ -23,8 +23,8 @@ interface HookingCall {
 export function noteHooks(
   state: InterpreterState,
   file: string,
-  matcher: OwnHookCall,
-  call: HookingCall,
+  matcher: OrmHookCall,
+  call: Registration,
   target: string | null,
 ): boolean {
   // `given` says where the call has its hooks: in callback arguments, or in an object keyed by event name.
@@ -44,7 +44,7 @@ export function noteHooks(
     return false;
   }
   const callbacks = given.callback.map((path) => argument(call, path));
-  for (const event of given.event === 'call' ? [call.method] : textsOf(argument(call, given.event), matcher))
+  for (const event of given.event === 'call' ? [call.method] : eventNamesOf(argument(call, given.event), matcher))
     for (const value of callbacks) noteHook(source, event, value, target);
   return true;
 }
@@ -55,15 +55,15 @@ function rowOf(state: InterpreterState, row: ExternalValue, { heir }: ExternalVa
   return row.extra === null ? withMethods(state, row, row.target) : row;
 }
 
-type OwnHookCall = HookCall & { readonly orm: string };
+type OrmHookCall = HookCall & { readonly orm: string };
 
 interface HookSource {
   readonly state: InterpreterState;
   readonly file: string;
-  readonly matcher: OwnHookCall;
+  readonly matcher: OrmHookCall;
   readonly at: Hook['at'];
   readonly row: Value | null;
-  readonly owner: GivenHook['owners'][number];
+  readonly owner: CallbackHook['owners'][number];
 }
 
 /** Records the hooks in `{ afterSave: fn }` or, with `isByEntity`, in `{ order: { create: fn } }`. A key such as `$allModels` means any entity. */
@@ -85,8 +85,8 @@ function noteHook(
   const hook = eventOf(matcher, event);
   for (const value of alternatives(given).flatMap((one) => (one.kind === 'array' ? one.items : [one]))) {
     if (value.kind !== 'function') continue;
-    const isOfRow = row !== null && matcher.row?.events.includes(event ?? '') === true;
-    if (isOfRow && !state.program.functionFact(value.file, value.id).isArrow)
+    const receivesRow = row !== null && matcher.row?.events.includes(event ?? '') === true;
+    if (receivesRow && !state.program.functionFact(value.file, value.id).isArrow)
       state.owners.set(functionKey(value.file, value.id), row);
     if (hook === undefined) {
       handOver(state, [value]);
@@ -95,7 +95,11 @@ function noteHook(
     // `through` is set if the hook runs the write itself, as in `({ args, query }) => query(args)`. `preset` holds the hook's arguments.
     const { through } = matcher;
     const preset =
-      through === undefined ? (isOfRow && matcher.row?.isGiven === true ? [row] : null) : presetOf(through, target);
+      through === undefined
+        ? receivesRow && matcher.row?.isGiven === true
+          ? [row]
+          : null
+        : writeArguments(through, target);
     addHook(state, {
       file,
       at,
@@ -117,23 +121,25 @@ function eventOf({ events, unrelated }: HookCall, name: string | null): HookEven
 }
 
 /** Registers a hook. A function that is registered several times is fired by the writes of all its registrations. */
-function addHook(state: InterpreterState, added: GivenHook): void {
+function addHook(state: InterpreterState, added: CallbackHook): void {
   const hooks = ormHooks(state);
   const key = functionKey(added.value.file, added.value.id);
   const known = hooks.get(key) ?? added;
-  const isModelled = ({ matcher }: GivenHook): boolean => matcher.isInside !== 'unknown';
+  const isModelled = ({ matcher }: CallbackHook): boolean => matcher.isInside !== 'unknown';
   // A plug-in analysed as an entry point has no options, so prefer the closure with more known variables.
   const isBetter =
-    isModelled(known) === isModelled(added) ? knownNames(known.value) <= knownNames(added.value) : isModelled(added);
-  const kept = isBetter ? added : known;
+    isModelled(known) === isModelled(added)
+      ? countKnownVariables(known.value) <= countKnownVariables(added.value)
+      : isModelled(added);
+  const best = isBetter ? added : known;
   const [first, second] = [known.matcher.firedBy, added.matcher.firedBy];
   const firedBy = first === undefined || second === undefined ? undefined : [...new Set([...first, ...second])];
   const owners = [...new Set([...known.owners, ...added.owners])];
-  hooks.set(key, { ...kept, owners, matcher: { ...kept.matcher, firedBy } });
+  hooks.set(key, { ...best, owners, matcher: { ...best.matcher, firedBy } });
 }
 
 /** Returns the arguments for a hook that runs the write itself: the write is an argument, or a property of one. */
-function presetOf({ parameter, yields }: NonNullable<HookCall['through']>, target: string | null): Value[] {
+function writeArguments({ parameter, yields }: NonNullable<HookCall['through']>, target: string | null): Value[] {
   const write = externalOf(yields, { target, transaction: { kind: 'ambient' } });
   if (typeof parameter === 'number') return [...Array.from({ length: parameter }, () => UNKNOWN), write];
   return [
@@ -147,7 +153,7 @@ function fieldsOf(value: Value): Iterable<readonly [string, Value]> {
 }
 
 /** Returns the event names in a string or list. If some are write events, returns only those, reversed: the last one registered names the hook. */
-function textsOf(value: Value, { events }: HookCall): readonly (string | null)[] {
+function eventNamesOf(value: Value, { events }: HookCall): readonly (string | null)[] {
   const texts = alternatives(value)
     .flatMap((one) => (one.kind === 'array' ? one.items : [one]))
     .map((one) => (one.kind === 'string' ? one.value : null));

@@ -26,7 +26,7 @@ export interface Hook {
 }
 
 /** A hook registered by passing a callback: `schema.post('save', fn)`. */
-export interface GivenHook extends Omit<Hook, 'entities'> {
+export interface CallbackHook extends Omit<Hook, 'entities'> {
   readonly value: FunctionValue;
   /** The models, schemas or entity names that it is registered on; null: all. */
   readonly owners: readonly (ExternalValue | string | null)[];
@@ -34,9 +34,9 @@ export interface GivenHook extends Omit<Hook, 'entities'> {
 
 /** Returns the function's hook registration, or null if it is not a hook. */
 export function findHook(state: InterpreterState, file: string, fact: FunctionFact): Hook | null {
-  const given = ormHooks(state).get(functionKey(file, fact.id));
-  if (given !== undefined) return { ...given, entities: entitiesOfOwners(state, given.owners) };
-  return hookOf(state, file, fact);
+  const registered = ormHooks(state).get(functionKey(file, fact.id));
+  if (registered !== undefined) return { ...registered, entities: entitiesOfOwners(state, registered.owners) };
+  return findDeclaredHook(state, file, fact);
 }
 
 /** Returns a hook's effects preceded by the write that fires it, inside a transaction if the hook runs before the commit. */
@@ -106,7 +106,7 @@ function isDeferred(node: Node): boolean {
 }
 
 /** Recognises a hook by a method or class decorator, an implemented interface, or the base class. */
-function hookOf(state: InterpreterState, file: string, fact: FunctionFact): Hook | null {
+function findDeclaredHook(state: InterpreterState, file: string, fact: FunctionFact): Hook | null {
   for (const decorator of fact.decorators) {
     const symbol = state.program.lookup(file, decorator.name);
     const matcher = symbol?.kind === 'external' ? state.catalog.hook(symbolKey(symbol), null) : undefined;
@@ -133,4 +133,4 @@ function hookOf(state: InterpreterState, file: string, fact: FunctionFact): Hook
 }
 
 /** The hooks registered as callbacks, by function key. */
-export const ormHooks = modelState(() => new Map<string, GivenHook>());
+export const ormHooks = modelState(() => new Map<string, CallbackHook>());

@@ -6,7 +6,7 @@ import { transactionAt, type Frame, type InterpreterState } from '../../interpre
 import { spanOf } from '../../symbols/keys.js';
 import { moveIntoBatches } from './batches.js';
 import { asNewRow } from './entities.js';
-import { ambientScope } from './propagation.js';
+import { withPropagation } from './propagation.js';
 import { continueQuery } from './queries.js';
 import { withFinalFlush } from './unit-of-work.js';
 
@@ -47,7 +47,7 @@ function withDecorators(state: InterpreterState, frame: Frame, fact: FunctionFac
       span: spanOf(frame.file, decorator),
       line: decorator.line,
     });
-    return ambientScope(
+    return withPropagation(
       { kind: 'scope', transaction, ambient: matcher.joins, body, line: decorator.line },
       applied.args,
     );

@@ -12,11 +12,11 @@ const propagations: Readonly<Record<string, 'joins' | 'none' | 'own'>> = {
 };
 
 /** Applies `@Transactional({ propagation })` to a transaction node: returns the node, its bare body, or its body outside any transaction. */
-export function ambientScope(scope: Scope, args: readonly Value[]): readonly Node[] {
-  const told = args
+export function withPropagation(scope: Scope, args: readonly Value[]): readonly Node[] {
+  const candidates = args
     .flatMap(alternatives)
     .flatMap((value) => (value.kind === 'object' ? alternatives(value.fields.get('propagation') ?? value) : [value]));
-  const names = told.map((value) =>
+  const names = candidates.map((value) =>
     value.kind === 'string' ? value.value : value.kind === 'symbol' ? value.name : '',
   );
   const propagation = names

@@ -4,7 +4,12 @@ import { yieldValue } from '../../interpreter/members.js';
 import { pushAwaited } from '../../interpreter/push-calls.js';
 import { isQuery, type WrittenQuery } from '../../interpreter/queries.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { markWriteSynchronous, joinedTransaction, notDone, rejoin } from '../../interpreter/transaction-handles.js';
+import {
+  markWriteSynchronous,
+  joinedTransaction,
+  removePreparedWrite,
+  moveWriteToTransaction,
+} from '../../interpreter/transaction-handles.js';
 import { spanOf } from '../../symbols/keys.js';
 import { changesRow } from '../bus/relays.js';
 
@@ -23,9 +28,10 @@ export function returnedQueryBuilder(
 export function continueQuery(state: InterpreterState, frame: Frame, query: WrittenQuery, call: Call): Value {
   const shape = state.catalog.type(`${query.of.module}:${query.of.type}`);
   // `runs` lists the methods that execute the query synchronously, so that it needs no `await`.
-  const isAtOnce = shape?.runs?.includes(call.method ?? '') === true;
+  const runsNow = shape?.runs?.includes(call.method ?? '') === true;
   // `.prepare()` removes the write from the frame. Each later call on the prepared statement adds it at that call.
-  if (shape?.preparedBy === call.method) return { ...query, write: notDone(frame, query.write), isPrepared: true };
+  if (shape?.preparedBy === call.method)
+    return { ...query, write: removePreparedWrite(frame, query.write), isPrepared: true };
   if (query.isPrepared === true) {
     const here = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
     const write = {
@@ -38,18 +44,18 @@ export function continueQuery(state: InterpreterState, frame: Frame, query: Writ
     pushAwaited(frame, call.fact, write);
     return {
       kind: 'written',
-      write: isAtOnce && !write.awaited ? markWriteSynchronous(frame, write) : write,
+      write: runsNow && !write.awaited ? markWriteSynchronous(frame, write) : write,
       of: query.of,
     };
   }
-  if (!query.write.awaited && isAtOnce) return { ...query, write: markWriteSynchronous(frame, query.write) };
+  if (!query.write.awaited && runsNow) return { ...query, write: markWriteSynchronous(frame, query.write) };
   const joins = shape?.joins?.includes(call.method ?? '') === true;
   const joined = joins ? joinedTransaction(call, null) : null;
   return joined === null
     ? query
     : {
         kind: 'written',
-        write: rejoin(frame, query.write, joined.transaction),
+        write: moveWriteToTransaction(frame, query.write, joined.transaction),
         of: { ...query.of, transaction: joined.transaction },
       };
 }

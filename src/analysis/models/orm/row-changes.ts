@@ -11,17 +11,17 @@ import {
 import { STATUS_COLUMN } from '../../heuristics/outboxes.js';
 import type { Call } from '../../interpreter/calls.js';
 
-/** Classifies a write by its columns: a last-seen update (`isSighting`), housekeeping (`isUpkeep`), or no status set (`marksNothing`). */
-export function changeOf(
+/** Classifies a write by its columns: a last-seen update (`isSighting`), housekeeping (`isUpkeep`), or no status set (`setsNoStatus`). */
+export function classifyWrite(
   call: Call,
   sql: string | null,
 ): Pick<WriteEffect, 'isSighting' | 'isUpkeep' | 'marksNothing'> {
   const columns = columnsSet(call, sql);
-  const areAll = (meant: Heuristic): boolean => columns.length > 0 && columns.every((name) => meant.test(name));
+  const areAll = (pattern: Heuristic): boolean => columns.length > 0 && columns.every((name) => pattern.test(name));
   return {
     ...(areAll(LAST_SEEN_COLUMN) ? { isSighting: true } : {}),
     ...(areAll(UPKEEP_COLUMN) || deletesExpiredRows(call, sql) ? { isUpkeep: true } : {}),
-    ...(marksNothing(call, sql) ? { marksNothing: true } : {}),
+    ...(setsNoStatus(call, sql) ? { marksNothing: true } : {}),
   };
 }
 
@@ -49,7 +49,7 @@ function deletesExpiredRows({ method, args }: Call, sql: string | null): boolean
 }
 
 /** True if all of an update's columns are known and none is a status, as in `update(id, { price })`. The first argument may be unknown. */
-function marksNothing({ args }: Call, sql: string | null): boolean {
+function setsNoStatus({ args }: Call, sql: string | null): boolean {
   if (sql !== null) return /^\s*update\b/i.test(sql) && !STATUS_COLUMN.test(sql);
   const [first, ...others] = args;
   const isCondition = others.some((arg) => arg.kind === 'object' && arg.fields.has('where'));

@@ -25,11 +25,11 @@ interface Columns {
 }
 
 /** Chats, notices and logs also have a type and a text, so these looser patterns apply only to tables named like event tables. */
-const OF_EVENTS: Columns = {
+const LOOSE_COLUMNS: Columns = {
   kind: EVENT_TABLE_TYPE_COLUMN,
   body: EVENT_TABLE_BODY_COLUMN,
 };
-const OF_ANY: Columns = {
+const STRICT_COLUMNS: Columns = {
   kind: EVENT_TYPE_COLUMN,
   body: EVENT_BODY_COLUMN,
 };
@@ -56,7 +56,7 @@ export function holdsEvent({ program }: InterpreterState, table: string, values:
 }
 
 function hasEventColumns(table: string, names: readonly string[]): boolean {
-  const { kind, body } = isCalledOutbox(table) || EVENT_TABLE.test(table) ? OF_EVENTS : OF_ANY;
+  const { kind, body } = isCalledOutbox(table) || EVENT_TABLE.test(table) ? LOOSE_COLUMNS : STRICT_COLUMNS;
   return names.some((name) => kind.test(name)) && names.some((name) => body.test(name));
 }
 
@@ -87,14 +87,14 @@ export function storedEvent(
   if (write.target === null) return undefined;
   const columns =
     sql === null ? null : (INSERTED.exec(sql)?.[1] ?? '').split(',').map((column) => column.replace(/["'`\s]/g, ''));
-  const isRow = sql === null ? ROW_STORING_OPERATION.test(write.operation) : write.isInsert === true;
+  const storesRow = sql === null ? ROW_STORING_OPERATION.test(write.operation) : write.isInsert === true;
   const isEvent =
-    (isRow && isCalledOutbox(write.target)) ||
+    (storesRow && isCalledOutbox(write.target)) ||
     (columns === null
       ? receiver.hasEvent === true || holdsEvent(state, write.target, call.args)
       : hasEventColumns(write.target, columns));
   if (isEvent) busState(state).eventTables.add(write.target);
-  else if (!isRow || !isEventQueue(write.target)) return undefined;
+  else if (!storesRow || !isEventQueue(write.target)) return undefined;
   return {
     kind: 'publish',
     publisher: frame.home,

@@ -21,7 +21,7 @@ import { collect } from '../../interpreter/steps.js';
 import { joinedTransaction } from '../../interpreter/transaction-handles.js';
 import { spanOf } from '../../symbols/keys.js';
 import { noteBatch } from './batches.js';
-import { ambientScope } from './propagation.js';
+import { withPropagation } from './propagation.js';
 import { transactionOfValue } from './request-transactions.js';
 import { flushedAtCommit, withFinalFlush } from './unit-of-work.js';
 import { pushWrite } from './writes.js';
@@ -60,19 +60,19 @@ export function callTransaction(
   if (matcher.style === 'imperative' || matcher.style === 'statement') {
     const kind = controlOf(matcher, call) ?? 'rollback';
     // The fallback for a receiver without a transaction. The empty span marks one whose origin is unknown.
-    const declared = transactionAt(
+    const fallback = transactionAt(
       state,
       { style: 'query-runner', span: { file: frame.file, start: 0, end: 0 }, function: frame.home.name },
       null,
     );
-    const own = transactionOfValue(state, receiver);
+    const current = transactionOfValue(state, receiver);
     if (kind === 'commit' && matcher.style === 'imperative')
       frame.nodes.push(
-        ...flushedAtCommit(frame.nodes, call, matcher, { span, line: call.fact.line, transaction: own }),
+        ...flushedAtCommit(frame.nodes, call, matcher, { span, line: call.fact.line, transaction: current }),
       );
     const control: Node = {
       kind,
-      transaction: 'transaction' in own ? own.transaction : declared,
+      transaction: 'transaction' in current ? current.transaction : fallback,
       span,
       line: call.fact.line,
     };
@@ -116,7 +116,7 @@ export function callTransaction(
       line: call.fact.line,
     });
   else
-    for (const node of ambientScope(
+    for (const node of withPropagation(
       { kind: 'scope', transaction, ambient: matcher.joins, body, line: call.fact.line },
       call.args,
     ))
@@ -128,14 +128,14 @@ export function callTransaction(
 function writesOf(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): readonly Node[] {
   const { matcher, adapter = '' } =
     state.catalog.effect(`${receiver.module}:${receiver.type}`, call.method as string) ?? {};
-  const alone: Call = {
+  const withoutCallbacks: Call = {
     ...call,
     args: call.args.filter(({ kind }) => kind !== 'function'),
     fact: { ...call.fact, awaited: true, kept: null },
   };
   return matcher === undefined || 'bus' in matcher
     ? []
-    : collect(frame, () => pushWrite(state, frame, matcher, adapter, receiver, alone));
+    : collect(frame, () => pushWrite(state, frame, matcher, adapter, receiver, withoutCallbacks));
 }
 
 /** Evaluates `session.withTransaction(async () => { … })`. Only calls that pass the session join the transaction. */

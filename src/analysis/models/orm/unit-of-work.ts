@@ -15,11 +15,11 @@ import type { InterpreterState } from '../../interpreter/state.js';
 /** Appends the implicit flush, after every return, to a transaction body that reads or stages entities but does not write. */
 export function withFinalFlush(
   body: readonly Node[],
-  isTouched: boolean,
+  usesEntities: boolean,
   matcher: TransactionMatcher,
   { span, line }: { readonly span: Span; readonly line: number },
 ): readonly Node[] {
-  if (!('flushes' in matcher) || matcher.flushes === undefined || !isTouched || hasKind(kindsIn(body), 'write'))
+  if (!('flushes' in matcher) || matcher.flushes === undefined || !usesEntities || hasKind(kindsIn(body), 'write'))
     return body;
   return [
     { kind: 'inline', body },
@@ -49,7 +49,7 @@ export function flushedAtCommit(
 }
 
 /** Appends a possible flush, by an interceptor or the project's bus, to an entry that stages and publishes but never writes. Skipped if the project never flushes. */
-export function flushedBehind(state: InterpreterState, nodes: readonly Node[]): readonly Node[] {
+export function withPossibleFlush(state: InterpreterState, nodes: readonly Node[]): readonly Node[] {
   const kinds = kindsIn(nodes);
   if (!FLUSHES.some((name) => isCalledAnywhere(state, name))) return nodes;
   const staged =

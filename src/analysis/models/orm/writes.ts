@@ -30,12 +30,12 @@ import { entityValue } from './entities.js';
 import { implicitTransactionOf } from './implicit-transactions.js';
 import { returnedQueryBuilder } from './queries.js';
 import { transactionOfValue } from './request-transactions.js';
-import { changeOf } from './row-changes.js';
+import { classifyWrite } from './row-changes.js';
 import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
 
 const INSERT = /^\s*insert\b/i;
 /** Deletes that return the deleted rows: `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
-const TAKES_OUT = /\bdelete\s+from\b[^]*\breturning\b/i;
+const DELETE_RETURNING = /\bdelete\s+from\b[^]*\breturning\b/i;
 const FOUND_AND_DELETED = /^find(?:One|ById)?And(?:Delete|Remove)$/;
 
 /** Records a call that an adapter lists as a write or a read, and returns the call's value. */
@@ -65,17 +65,17 @@ export function pushWrite(
   for (const statement of statements) noteClaimed(state, statement, language.targetOf(statement));
   if (matcher.sql !== undefined) {
     // SQL may enqueue a job: `SELECT graphile_worker.add_job(…)`.
-    const stored = statements.find((statement) => state.catalog.jobIn(statement) !== undefined);
-    const job = stored === undefined ? undefined : state.catalog.jobIn(stored);
+    const jobSql = statements.find((statement) => state.catalog.jobIn(statement) !== undefined);
+    const job = jobSql === undefined ? undefined : state.catalog.jobIn(jobSql);
     if (
       sql === null &&
       (statements.length === 0 ||
-        statements.some((statement) => statement !== stored && language.hasUnknownEffects(statement)))
+        statements.some((statement) => statement !== jobSql && language.hasUnknownEffects(statement)))
     )
       noteUnknownSql(frame, call);
-    if (stored !== undefined && job !== undefined)
+    if (jobSql !== undefined && job !== undefined)
       pushJob(frame, job, {
-        sql: stored,
+        sql: jobSql,
         call,
         joins: transactionOfCall(state, matcher, receiver, call).transaction,
       });
@@ -85,12 +85,12 @@ export function pushWrite(
       return rowsValue(matcher, statements[0] === undefined ? null : language.targetOf(statements[0]));
     }
   }
-  const asked = matcher.target === undefined ? UNKNOWN : argument(call, matcher.target);
+  const targetArg = matcher.target === undefined ? UNKNOWN : argument(call, matcher.target);
   // `{ TableName: 'orders' }` names a table, `delete('17')` a row.
-  const isNamed = asked.kind === 'string' && typeof matcher.target === 'object' && asked.value !== '';
-  const target = isNamed ? asked.value : targetOf(state, asked);
-  const carried = carriedBy(state, receiver, call);
-  const plain: WriteEffect = {
+  const isNamed = targetArg.kind === 'string' && typeof matcher.target === 'object' && targetArg.value !== '';
+  const target = isNamed ? targetArg.value : targetOf(state, targetArg);
+  const carried = refineReceiver(state, receiver, call);
+  const base: WriteEffect = {
     kind: 'write',
     span: spanOf(frame.file, call.fact),
     line: call.fact.line,
@@ -106,32 +106,36 @@ export function pushWrite(
   };
   const isInsert =
     sql === null
-      ? plain.target !== null && (receiver.isNew === true || isNewEvent(plain.target, call.args))
+      ? base.target !== null && (receiver.isNew === true || isNewEvent(base.target, call.args))
       : INSERT.test(sql);
   if (receiver.isNew === true)
     changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
   // `isHandedIn`: an unknown caller supplies the transaction. Record through which parameter.
   const handed =
-    plain.isHandedIn && typeof matcher.joins === 'string'
+    base.isHandedIn && typeof matcher.joins === 'string'
       ? { handleParameter: handleParameterOf(state, frame, { call, option: matcher.joins }) }
       : {};
-  const known = {
-    ...plain,
+  const detailed = {
+    ...base,
     ...handed,
     hasImplicitTransaction: implicitTransactionOf(matcher, call),
     ...(isInsert ? { isInsert } : {}),
-    ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}),
-    ...changeOf(call, sql),
+    ...((sql === null ? FOUND_AND_DELETED.test(base.operation) : DELETE_RETURNING.test(sql)) ? { takesOut: true } : {}),
+    ...classifyWrite(call, sql),
     ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}),
   };
-  const event = storedEvent(state, frame, { write: known, receiver: carried, call, sql });
-  const write: WriteEffect = event === undefined ? known : { ...known, event };
+  const event = storedEvent(state, frame, { write: detailed, receiver: carried, call, sql });
+  const write: WriteEffect = event === undefined ? detailed : { ...detailed, event };
   const written = writtenValue(state, frame, { matcher, receiver: carried, call, write });
-  const done = collect(frame, () => runCompletionCallback(state, frame, carried, call, written, failureOf(write)));
+  const callbackEffects = collect(frame, () =>
+    runCompletionCallback(state, frame, carried, call, written, failureOf(write)),
+  );
   pushAwaited(
     frame,
     call.fact,
-    done.length === 0 ? write : { kind: 'chain', first: [write], fulfilled: done, rejected: null },
+    callbackEffects.length === 0
+      ? write
+      : { kind: 'chain', first: [write], fulfilled: callbackEffects, rejected: null },
   );
   return written;
 }
@@ -166,9 +170,10 @@ function foundValue(
     entityValue(state, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined),
     transaction,
   );
-  const [asked] = call.args;
+  const [firstArg] = call.args;
   const target =
-    receiver.target ?? (asked?.kind === 'class' || asked?.kind === 'symbol' ? nameOfTarget(state, asked) : null);
+    receiver.target ??
+    (firstArg?.kind === 'class' || firstArg?.kind === 'symbol' ? nameOfTarget(state, firstArg) : null);
   const rows = matcher.effect === 'read' ? union(externalOf('database:Row', { target, isUncertain: true }), one) : one;
   const isList = isMany || (matcher.effect === 'write' && call.args[0]?.kind === 'array'); // `create([…])`
   const found: Value = isList ? { kind: 'array', items: [rows] } : one;
@@ -286,7 +291,7 @@ function nameOfUnknown({
 }
 
 /** Returns the receiver, updated with the entity or table and the transaction that the call specifies. */
-export function carriedBy(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue {
+export function refineReceiver(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue {
   const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
   const method = call.method as string;
   const paths = shape?.targetAt?.[method];

@@ -77,22 +77,22 @@ function addAncestors(
   if (found.has(name)) return;
   const symbol = program.exportOfModule(file, name, name);
   const cls = symbol?.kind === 'class' ? program.classFact(symbol) : undefined;
-  const port = symbol?.kind === 'interface' ? program.interfaceFact(symbol.file, name) : undefined;
+  const iface = symbol?.kind === 'interface' ? program.interfaceFact(symbol.file, name) : undefined;
   if (symbol === null || symbol.kind === 'external') {
     found.set(name, { name, declaration: null });
     return;
   }
-  const attributes = cls?.decorators ?? port?.decorators ?? [];
+  const attributes = cls?.decorators ?? iface?.decorators ?? [];
   found.set(name, {
     name,
-    declaration: { file: symbol.file, attributes, constants: cls?.fields ?? port?.constants ?? [] },
+    declaration: { file: symbol.file, attributes, constants: cls?.fields ?? iface?.constants ?? [] },
   });
-  const above = cls === undefined ? (port?.bases ?? []).map((base) => base.name) : parentNames(cls);
-  for (const each of above) addAncestors(program, found, { file: symbol.file, name: each });
+  const parents = cls === undefined ? (iface?.bases ?? []).map((base) => base.name) : parentNames(cls);
+  for (const each of parents) addAncestors(program, found, { file: symbol.file, name: each });
 }
 
 /** Constants may refer to each other, even in a cycle. */
-const LONGEST_CHAIN = 8;
+const MAX_CONSTANT_DEPTH = 8;
 
 /** Returns the string of a literal, a class constant or their concatenation. A library's constant is `Class::NAME`, since its value is not known. */
 export function constantText(
@@ -106,7 +106,7 @@ export function constantText(
     const parts = e.parts.map((part) => constantText(state, file, part, depth + 1));
     return parts.includes(null) ? null : parts.join('');
   }
-  if (e?.kind !== 'member' || e.object.kind !== 'name' || e.object.name.startsWith('$') || depth > LONGEST_CHAIN)
+  if (e?.kind !== 'member' || e.object.kind !== 'name' || e.object.name.startsWith('$') || depth > MAX_CONSTANT_DEPTH)
     return null;
   for (const { declaration } of ancestorsByName(state, file, e.object.name).values()) {
     const value = declaration?.constants.find(({ name, isStatic }) => isStatic && name === e.name)?.value;
@@ -126,7 +126,7 @@ export function constantValue(
     e?.kind !== 'member' ||
     e.object.kind !== 'name' ||
     `${e.object.name}${e.name}`.includes('$') ||
-    depth > LONGEST_CHAIN
+    depth > MAX_CONSTANT_DEPTH
   )
     return e;
   for (const { declaration } of ancestorsByName(state, file, e.object.name).values()) {

@@ -78,8 +78,8 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
       if (first.kind === 'object' && key?.kind === 'string') first.fields.set(key.value, second);
       return second;
     case SYNTAX.instanceOf: {
-      const [asked] = fact.args;
-      const position = asked?.kind === 'name' ? frame.scope.parameters.get(asked.name) : undefined;
+      const [subject] = fact.args;
+      const position = subject?.kind === 'name' ? frame.scope.parameters.get(subject.name) : undefined;
       if (position === undefined || second.kind !== 'string') return UNKNOWN;
       const type = state.program.functionAt(frame.ref.span)?.parameters[position]?.type;
       return isInstanceOf(state, first, { name: second.value, isNullable: type == null || type.isNullable === true });

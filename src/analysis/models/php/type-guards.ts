@@ -4,7 +4,7 @@ import { SYNTAX } from '../../../ir/php.js';
 import { visitSteps } from '../../../ir/visit.js';
 import type { FunctionValue, Options } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
-import { givenAs } from '../../interpreter/constants.js';
+import { boundArgument } from '../../interpreter/constants.js';
 import { testKey, usesIn } from '../../interpreter/options.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { constantValue } from './classes.js';
@@ -15,14 +15,14 @@ type PhpType = 'string' | 'scalar' | 'array' | 'null' | 'object';
 /** A type test's result for each argument type. A missing type means that the result is unknown. */
 type Results = Readonly<Partial<Record<PhpType, boolean>>>;
 
-const NO_OBJECT: Results = { string: false, scalar: false, array: false, null: false };
+const FALSE_UNLESS_OBJECT: Results = { string: false, scalar: false, array: false, null: false };
 
-const FUNCTIONS: ReadonlyMap<string, Results> = new Map([
-  [SYNTAX.instanceOf, NO_OBJECT],
-  ['is_a()', NO_OBJECT],
-  ['is_object()', { ...NO_OBJECT, object: true }],
-  ['is_array()', { ...NO_OBJECT, array: true, object: false }],
-  ['is_null()', { ...NO_OBJECT, null: true, object: false }],
+const TYPE_TESTS: ReadonlyMap<string, Results> = new Map([
+  [SYNTAX.instanceOf, FALSE_UNLESS_OBJECT],
+  ['is_a()', FALSE_UNLESS_OBJECT],
+  ['is_object()', { ...FALSE_UNLESS_OBJECT, object: true }],
+  ['is_array()', { ...FALSE_UNLESS_OBJECT, array: true, object: false }],
+  ['is_null()', { ...FALSE_UNLESS_OBJECT, null: true, object: false }],
   // A `Stringable` object may have been converted.
   ['is_string()', { string: true, array: false, null: false }],
   ['is_scalar()', { string: true, scalar: true, array: false, null: false }],
@@ -40,10 +40,10 @@ const guardsIn = oncePerObject(({ body }: FunctionFact): readonly Guard[] => {
     if (subject?.kind === 'name' && results !== undefined) guards.push({ test, variable: subject.name, results });
   };
   visitSteps(body, (e) => {
-    if (e.kind === 'other' && e.operator === 'instanceof') add(e, e.parts, NO_OBJECT);
+    if (e.kind === 'other' && e.operator === 'instanceof') add(e, e.parts, FALSE_UNLESS_OBJECT);
     // With a third argument, `is_a` accepts a class name.
     if (e.kind === 'call' && e.callee.kind === 'name' && e.args.length < 3)
-      add(e, e.args, FUNCTIONS.get(e.callee.name));
+      add(e, e.args, TYPE_TESTS.get(e.callee.name));
   });
   return guards;
 });
@@ -59,11 +59,11 @@ export function decideTypeGuards(state: InterpreterState, frame: Frame, fn: Func
       ({ binding, rest }) => !rest && binding.kind === 'name' && binding.name === variable,
     );
     if (index === -1 || usesIn(state.program.facts(fn.file))(fact).changed.has(variable)) return [];
-    const given = args.find((_, at) => (argumentNames?.[at] == null ? at === index : argumentNames[at] === variable));
+    const passed = args.find((_, at) => (argumentNames?.[at] == null ? at === index : argumentNames[at] === variable));
     const type = typeOf(
       state,
       frame,
-      constantValue(state, frame.file, given) ?? fact.parameters[index]?.defaultValue ?? null,
+      constantValue(state, frame.file, passed) ?? fact.parameters[index]?.defaultValue ?? null,
     );
     const result = type === null ? undefined : results[type];
     return result === undefined ? [] : [[testKey(test), result] as const];
@@ -88,7 +88,7 @@ function typeOf(state: InterpreterState, frame: Frame, e: Expression | null): Ph
     case 'other':
       return e.operator === SYNTAX.null ? 'null' : null;
     case 'name': {
-      const value = givenAs(state, frame, e);
+      const value = boundArgument(state, frame, e);
       return value?.kind === 'string' && value.isLiteral === true ? typeOfText(value.value) : null;
     }
     default:

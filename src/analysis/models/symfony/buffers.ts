@@ -15,7 +15,7 @@ export const END_EVENT =
 export function bufferingMethods(program: Program, publishing: ReadonlySet<FunctionFact>): readonly FunctionFact[] {
   const listening = [...program.files.values()]
     .flatMap(({ functions, classes }) =>
-      functions.some(namesEndEvent) || classes.some(hasEndAttribute) ? functions : [],
+      functions.some(listensToEnd) || classes.some(hasEndAttribute) ? functions : [],
     )
     .filter((fact) => publishing.has(fact));
   if (listening.length === 0) return [];
@@ -25,10 +25,10 @@ export function bufferingMethods(program: Program, publishing: ReadonlySet<Funct
       if (e.kind === 'call' && e.callee.kind === 'member') called.add(e.callee.name);
     });
   const isReader = (fact: FunctionFact): boolean => listening.includes(fact) || called.has(fact.name ?? '');
-  return [...program.files.values()].flatMap((facts) => addersIn(facts, isReader));
+  return [...program.files.values()].flatMap((facts) => appendersIn(facts, isReader));
 }
 
-function namesEndEvent(fact: FunctionFact): boolean {
+function listensToEnd(fact: FunctionFact): boolean {
   let isNamed =
     hasEndAttribute(fact) ||
     /^on(?:Kernel|Console)?(?:Terminate|Response|FinishRequest)/.test(fact.name ?? '') ||
@@ -52,7 +52,7 @@ function isEndEvent(e: Expression): boolean {
 }
 
 /** Returns a file's methods that append to a property which another of its methods, accepted by `isReader`, reads. */
-function addersIn({ functions }: FileFacts, isReader: (fact: FunctionFact) => boolean): readonly FunctionFact[] {
+function appendersIn({ functions }: FileFacts, isReader: (fact: FunctionFact) => boolean): readonly FunctionFact[] {
   return functions.filter((adder) => {
     const lists = propertiesIn(adder, (e) => (isAppend(e) ? e.args[0] : undefined));
     const readsList = (fact: FunctionFact): boolean =>

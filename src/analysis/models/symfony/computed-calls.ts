@@ -12,7 +12,7 @@ import { eventNamesOf, matchesPartialName } from './event-names.js';
 /** The methods that a call under a computed name may reach, each with the place of one such call. */
 export const computedCallers = modelState(() => new Map<FunctionFact, string>());
 
-const NAME_METHOD = "The method's name is not known here. Call each method by its name, as in a 'match'.";
+const ADVICE = "The method's name is not known here. Call each method by its name, as in a 'match'.";
 
 /** Records the methods that `$object->$name()` may call, by the known parts of the name. The call is unresolved if one writes or publishes. */
 export function noteComputedCall(state: InterpreterState, frame: Frame, call: Call): void {
@@ -27,15 +27,15 @@ export function noteComputedCall(state: InterpreterState, frame: Frame, call: Ca
   if (refs.length === 0) return;
   const names = eventNamesOf(state, frame, callee.index, UNKNOWN);
   const caller = state.program.functionAt(frame.home.span);
-  const fits = (fact: FunctionFact): boolean =>
+  const isCandidate = (fact: FunctionFact): boolean =>
     fact !== caller &&
     fact.name !== '__construct' &&
     (fact.isHidden !== true || callee.object.kind === 'this') &&
     names.some((name) => matchesPartialName(name, fact.name ?? ''));
   const methods = refs.flatMap(
     ({ file, id }) =>
-      state.program.files.get(file)?.functions.filter((fact) => fact.classId === id && fits(fact)) ?? [],
+      state.program.files.get(file)?.functions.filter((fact) => fact.classId === id && isCandidate(fact)) ?? [],
   );
   for (const method of methods) computedCallers(state).set(method, `${frame.file}:${line}`);
-  pushLeftOut(frame, { ...call, method: '{…}' }, methods, NAME_METHOD);
+  pushLeftOut(frame, { ...call, method: '{…}' }, methods, ADVICE);
 }

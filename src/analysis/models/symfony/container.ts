@@ -31,21 +31,26 @@ const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
 ];
 
 /** The class into which a service is injected. It matters for service decorators, which receive the service that they decorate. */
-interface Asker {
+interface Consumer {
   readonly file: string;
   readonly className?: string;
 }
 
 /** Returns the service for an id, or unknown if the configuration adds nothing to the declared type. */
-export function serviceValue(state: InterpreterState, asker: Asker, id: string, seen: readonly string[] = []): Value {
+export function serviceValue(
+  state: InterpreterState,
+  asker: Consumer,
+  id: string,
+  seen: readonly string[] = [],
+): Value {
   const settings = settingsOf(state, asker.file);
   if (seen.includes(id)) return UNKNOWN;
   const decorators = decoratorsOf(state).filter(
     (each) => each.decorates === id && projectOf(state).isVisibleFrom(each.file, asker.file),
   );
   // A decorator gets the one before it in the chain, or the original service. Any other class gets the last decorator.
-  const own = decorators.findIndex(({ className }) => className === asker.className);
-  const decorator = own < 0 ? decorators.at(-1) : decorators[own - 1];
+  const askerIndex = decorators.findIndex(({ className }) => className === asker.className);
+  const decorator = askerIndex < 0 ? decorators.at(-1) : decorators[askerIndex - 1];
   if (decorator !== undefined) return findInstance(state, asker.file, decorator.className) ?? UNKNOWN;
   const alias = settings.aliases.get(id);
   const targets = settings.ambiguousAliases.get(id) ?? (alias === undefined ? [] : [alias]);
@@ -62,12 +67,12 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
   if (libraryTypeOf(className) !== null) return external(className, className);
   const instance = findInstance(state, asker.file, className);
   // If the id is just a class name, return unknown: the interpreter then uses the declared type, with its subclasses.
-  const isConfigured = seen.length > 0 || className !== id || own >= 0;
+  const isConfigured = seen.length > 0 || className !== id || askerIndex >= 0;
   return instance !== null && isConfigured && !state.program.classFact(instance.ref).isAbstract ? instance : UNKNOWN;
 }
 
 /** Like `serviceValue`, for an explicit id as in `$container->get(Orders::class)`: falls back to the class of that name. */
-export function namedService(state: InterpreterState, asker: Asker, id: string): Value {
+export function namedService(state: InterpreterState, asker: Consumer, id: string): Value {
   const value = serviceValue(state, asker, id);
   return value.kind === 'unknown' ? (findInstance(state, asker.file, id) ?? value) : value;
 }
@@ -92,8 +97,8 @@ const decoratorsOf = oncePerObject((state: InterpreterState) => {
 
 /** Returns the bus that autowiring gives to an argument of this name: `$eventBus` for `event.bus`. */
 export function busNamed({ messenger }: SymfonySettings, name: string): string | null {
-  const simple = (text: string): string => text.replace(/[^a-z\d]/gi, '').toLowerCase();
-  return [...messenger.buses.keys()].find((bus) => simple(bus) === simple(name)) ?? null;
+  const normalize = (text: string): string => text.replace(/[^a-z\d]/gi, '').toLowerCase();
+  return [...messenger.buses.keys()].find((bus) => normalize(bus) === normalize(name)) ?? null;
 }
 
 const injected = modelState(() => new Map<FunctionFact, readonly Value[]>());
@@ -115,7 +120,7 @@ export function injectArguments(state: InterpreterState, file: string, fact: Fun
 /** Returns what the container passes for a parameter: by the definition, an attribute, a binding, or autowiring. */
 export function argumentValue(
   state: InterpreterState,
-  asker: Asker,
+  asker: Consumer,
   parameter: ParameterFact,
   { definition, position = -1 }: { readonly definition?: ServiceDefinition; readonly position?: number } = {},
 ): Value {
@@ -123,18 +128,18 @@ export function argumentValue(
   const type = parameter.type?.kind === 'reference' ? parameter.type.name : '';
   const name = targetOf(state, asker.file, parameter);
   const keys = [`${type} ${name}`, name, type];
-  const given =
+  const configured =
     [position, ...keys].map((key) => definition?.arguments.get(key)).find((each) => each !== undefined) ??
     attributeValue(state, asker.file, parameter) ??
     keys.map((key) => settings.bindings.get(key)).find((each) => each !== undefined);
-  if (given?.kind === 'tagged') return taggedServices(state, asker.file, given.tag);
-  if (given?.kind === 'string') return { kind: 'string', value: given.value };
-  if (given?.kind === 'service') {
+  if (configured?.kind === 'tagged') return taggedServices(state, asker.file, configured.tag);
+  if (configured?.kind === 'string') return { kind: 'string', value: configured.value };
+  if (configured?.kind === 'service') {
     // `.inner` is Symfony's id for the service that the class decorates.
     const decorated = decoratorsOf(state).find(({ className }) => className === asker.className)?.decorates;
-    return namedService(state, asker, given.id.endsWith('.inner') ? (decorated ?? given.id) : given.id);
+    return namedService(state, asker, configured.id.endsWith('.inner') ? (decorated ?? configured.id) : configured.id);
   }
-  if (given !== undefined || type === '') return UNKNOWN;
+  if (configured !== undefined || type === '') return UNKNOWN;
   if (settings.aliases.has(`${type} ${name}`)) return serviceValue(state, asker, `${type} ${name}`);
   const bus = libraryTypeOf(type) === 'bus' ? busNamed(settings, name) : null;
   return serviceValue(state, asker, bus ?? type);

@@ -27,14 +27,14 @@ export function deliver(
   { bus, subject, message, listeners, isGuess }: Delivery,
   call: Call,
 ): readonly Node[] {
-  const given: Call = {
+  const listenerCall: Call = {
     ...call,
     args: [message],
     fact: { ...call.fact, args: call.fact.args.slice(0, 1), argumentNames: undefined },
   };
   const refs: ReturnType<typeof invoke>['ref'][] = [];
   const nodes = collect(frame, () => {
-    for (const { value } of listeners) refs.push(invoke(state, frame, value, given, isGuess).ref);
+    for (const { value } of listeners) refs.push(invoke(state, frame, value, listenerCall, isGuess).ref);
   });
   const known = getOrMake(busState(state).deliveries, spanKey(spanOf(frame.file, call.fact)), () => []);
   const destination = shortName(subject);

@@ -12,7 +12,9 @@ import { libraryTypeOf } from './library-types.js';
 
 type Outcome = SeenDispatch['outcome'];
 
-const noted = modelState(() => new Map<CallFact, { readonly file: string; readonly outcomes: Set<Outcome> }>());
+const outcomesByCall = modelState(
+  () => new Map<CallFact, { readonly file: string; readonly outcomes: Set<Outcome> }>(),
+);
 
 /** Classifies a dispatch by its effects: `handled` has no publish, `untyped` only publishes to an unknown transport, else `sent`. */
 export function outcomeOf(nodes: readonly Node[]): Outcome {
@@ -23,7 +25,7 @@ export function outcomeOf(nodes: readonly Node[]): Outcome {
 
 /** Records the outcome of a dispatch in one calling context. */
 export function noteDispatch(state: InterpreterState, { file }: Frame, { fact }: Call, outcome: Outcome): void {
-  getOrMake(noted(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
+  getOrMake(outcomesByCall(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
 }
 
 /** Returns every Messenger dispatch, with the outcome `not-run` if the interpreter never reached it. */
@@ -35,24 +37,26 @@ export function dispatchesOf(state: InterpreterState): readonly SeenDispatch[] {
     outcome,
   });
   // A wrapper is also analysed as an entry, with an unknown message, so outcomes from its callers take priority.
-  const run = [...noted(state)].map(([fact, { file, outcomes }]) =>
+  const reached = [...outcomesByCall(state)].map(([fact, { file, outcomes }]) =>
     toSeen(file, fact, outcomes.has('sent') ? 'sent' : outcomes.has('handled') ? 'handled' : 'untyped'),
   );
   // `state.slice` holds the functions that may reach a publish. Outside it, only closures are searched.
-  const others = [...state.program.files.values()].flatMap((facts) =>
+  const unreached = [...state.program.files.values()].flatMap((facts) =>
     state.isGenerated(facts.file)
       ? []
       : facts.functions
           .filter((fact) => state.slice?.has(fact) !== false || fact.parent !== null)
           .flatMap(({ body }) => expressionsBelow(body))
           .flatMap((e) =>
-            e.kind === 'call' && !noted(state).has(e) && isOnBus(facts, e) ? toSeen(facts.file, e, 'not-run') : [],
+            e.kind === 'call' && !outcomesByCall(state).has(e) && isBusDispatch(facts, e)
+              ? toSeen(facts.file, e, 'not-run')
+              : [],
           ),
   );
-  return [...run, ...others];
+  return [...reached, ...unreached];
 }
 
-function isOnBus(facts: FileFacts, { callee }: CallFact): boolean {
+function isBusDispatch(facts: FileFacts, { callee }: CallFact): boolean {
   if (callee.kind !== 'member' || callee.name !== 'dispatch') return false;
   return declaredTypes(facts, callee.object).some((name) => libraryTypeOf(name) === 'bus');
 }

@@ -16,7 +16,7 @@ import { siteOf, toDoubt, toTransaction, toWrite } from './effects.js';
 import { entityNameOf, toStaged, touchesEntities } from './entities.js';
 import { libraryValue } from './library-types.js';
 
-function firstText({ args: [first] }: Call): string | null {
+function firstStringArgument({ args: [first] }: Call): string | null {
   return first?.kind === 'string' ? first.value : null;
 }
 
@@ -24,7 +24,7 @@ export function callRegistry(state: InterpreterState, frame: Frame, receiver: Ex
   if (/^(?:getManager|getManagerForClass|resetManager|getEntityManager)$/.test(call.method ?? ''))
     return libraryValue('entity-manager');
   if (call.method === 'getConnection') return libraryValue('connection');
-  return call.method === 'getRepository' ? repositoryOf(state, frame.file, firstText(call)) : null;
+  return call.method === 'getRepository' ? repositoryOf(state, frame.file, firstStringArgument(call)) : null;
 }
 
 export function callEntityManager(
@@ -48,7 +48,7 @@ export function callEntityManager(
       return UNKNOWN;
     case 'find':
     case 'getReference':
-      return findInstance(state, frame.file, firstText(call) ?? '') ?? UNKNOWN;
+      return findInstance(state, frame.file, firstStringArgument(call) ?? '') ?? UNKNOWN;
     case 'wrapInTransaction':
     case 'transactional':
       return runInTransaction(state, frame, { receiver, flushes: true }, call);
@@ -77,7 +77,7 @@ export function callConnection(
 ): Value | null {
   const method = call.method ?? '';
   if (/^(?:insert|update|delete)$/.test(method)) {
-    frame.nodes.push(toWrite(siteOf(frame, call), method, firstText(call)));
+    frame.nodes.push(toWrite(siteOf(frame, call), method, firstStringArgument(call)));
     return UNKNOWN;
   }
   if (method === 'transactional') return runInTransaction(state, frame, { receiver, flushes: false }, call);
@@ -85,7 +85,7 @@ export function callConnection(
   if (method === 'createQueryBuilder') return libraryValue('query', { sql: [] });
   if (!/^(?:execute(?:Statement|Update|Query)|exec|query|fetch\w+)$/.test(method))
     return controlTransaction(state, frame, method, call);
-  const control = transactionControl(firstText(call));
+  const control = transactionControl(firstStringArgument(call));
   if (control !== null)
     return controlTransaction(state, frame, control === 'open' ? 'beginTransaction' : control, call);
   const query = queryOf(call.args[0] ?? UNKNOWN);
@@ -125,7 +125,7 @@ function targetOf(statement: string): string | null {
 export function callQuery(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const method = call.method ?? '';
   if (/^(?:update|delete|insert)$/.test(method)) {
-    const table = firstText(call) ?? receiver.target ?? '${}';
+    const table = firstStringArgument(call) ?? receiver.target ?? '${}';
     const changed = {
       ...receiver,
       sql: [
@@ -191,13 +191,14 @@ function repositoryOf(state: InterpreterState, file: string, entity: string | nu
   const ref = entity === null ? null : findClass(state, file, entity);
   const mapping =
     ref === null ? undefined : state.program.classFact(ref).decorators.find(({ name }) => name.endsWith('\\Entity'));
-  const named =
+  const byAttribute =
     mapping === undefined ? null : constantText(state, file, attributeArgument(mapping, 'repositoryClass', 0));
   const byConstructor = state.program
     .classesNamed(`${shortName(entity ?? '')}Repository`)
     .find((heir) => entityOfRepository(state, libraryValue('repository', { heir })) === entity);
-  const own = named ?? (byConstructor === undefined ? null : state.program.classFact(byConstructor).qualifiedName);
-  return findInstance(state, file, own ?? '') ?? libraryValue('repository', { target: entity });
+  const customClass =
+    byAttribute ?? (byConstructor === undefined ? null : state.program.classFact(byConstructor).qualifiedName);
+  return findInstance(state, file, customClass ?? '') ?? libraryValue('repository', { target: entity });
 }
 
 /** Adds a begin, commit or rollback, or returns null. DBAL counts nested transactions, and commits when the outermost one ends. */

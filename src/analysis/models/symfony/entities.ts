@@ -79,7 +79,7 @@ export function notePropertyChange(state: InterpreterState, frame: Frame, fact: 
 }
 
 /** Adds a staged change at the start of an entity's method that modifies its properties, as in `$this->status = 'paid'`. */
-export function noteOwnChange(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
+export function noteThisChange(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
   const change = fact.classId === null || fact.name === '__construct' ? null : firstChangeIn(fact);
   const entity = change === null ? null : entityNameOf(state, frame.self);
   if (change !== null && entity !== null)
@@ -88,20 +88,22 @@ export function noteOwnChange(state: InterpreterState, frame: Frame, fact: Funct
 
 /** Returns a method's first `$this->a = …`, `$this->a[] = …`, `$this->a->add(…)` or `$this->a++`, or null. */
 const firstChangeIn = oncePerObject(({ body }: FunctionFact): Range | null => {
-  const isOwn = (e: Expression | undefined): boolean => e?.kind === 'member' && e.object.kind === 'this';
+  const isThisProperty = (e: Expression | undefined): boolean => e?.kind === 'member' && e.object.kind === 'this';
   const changes: Range[] = [];
   visitSteps(body, (e) => {
     // `$this->events = []` does not count: that is how an aggregate releases its domain events.
-    const isSet = e.kind === 'assign' && isOwn(e.target) && !(e.value.kind === 'array' && e.value.items.length === 0);
+    const isSet =
+      e.kind === 'assign' && isThisProperty(e.target) && !(e.value.kind === 'array' && e.value.items.length === 0);
     const isAppended =
-      e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === SYNTAX.append && isOwn(e.args[0]);
-    const isOfCollection =
+      e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === SYNTAX.append && isThisProperty(e.args[0]);
+    const changesCollection =
       e.kind === 'call' &&
       e.callee.kind === 'member' &&
-      isOwn(e.callee.object) &&
+      isThisProperty(e.callee.object) &&
       /^(?:add|removeElement|remove|clear|set)$/.test(e.callee.name);
-    const isCounted = e.kind === 'other' && (e.operator === '++' || e.operator === '--') && isOwn(e.parts[0]);
-    if (isSet || isAppended || isOfCollection || isCounted) changes.push(e);
+    const isIncrement =
+      e.kind === 'other' && (e.operator === '++' || e.operator === '--') && isThisProperty(e.parts[0]);
+    if (isSet || isAppended || changesCollection || isIncrement) changes.push(e);
   });
   return changes.toSorted((a, b) => a.start - b.start)[0] ?? null;
 });

@@ -73,13 +73,13 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     receiver: null,
     isHooked: true,
   });
-  const hook = bundleFlushOf(state, key, { ref, method: fact.name ?? '' });
-  if (hook !== undefined && (hook.order === 'after' || !alwaysFlushes(nodes))) {
-    const isPerhaps = hook.isPerhaps === true;
-    const flush = { ...writeAs(hook.operation), ...(isPerhaps && { isPerhaps }) };
+  const bundleFlush = bundleFlushOf(state, key, { ref, method: fact.name ?? '' });
+  if (bundleFlush !== undefined && (bundleFlush.order === 'after' || !alwaysFlushes(nodes))) {
+    const isPerhaps = bundleFlush.isPerhaps === true;
+    const flush = { ...writeAs(bundleFlush.operation), ...(isPerhaps && { isPerhaps }) };
     return {
       entry: 'subscriber',
-      nodes: hook.order === 'before' ? [body, flush] : [flush, body],
+      nodes: bundleFlush.order === 'before' ? [body, flush] : [flush, body],
       isAlways: !isPerhaps,
     };
   }
@@ -87,7 +87,7 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     lifecycleEventOf(state, ref, fact) ?? (state.called.has(key) ? null : eventBySignature(state, ref, fact));
   if (event === null)
     return {
-      entry: listenersByFunction(state).has(key) ? 'subscriber' : kindOfClass(state, ref, fact),
+      entry: listenersByFunction(state).has(key) ? 'subscriber' : entryKindOf(state, ref, fact),
       nodes: [...(drainsUnseenList(state, value, nodes) ? [unseenWriter(span, fact)] : []), ...withUnseenFlush(nodes)],
       isAlways: false,
     };
@@ -98,8 +98,12 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     inside: [toTransaction(state, site, { body: [write, body] })],
     after: [write, body],
   };
-  const isHeld = event === 'postFlush' && fact.decorators.some(({ name }) => name.endsWith('\\BeforeCommit'));
-  return { entry: 'subscriber', nodes: around[isHeld ? 'inside' : (LIFECYCLE.get(event) ?? 'after')], isAlways: true };
+  const isBeforeCommit = event === 'postFlush' && fact.decorators.some(({ name }) => name.endsWith('\\BeforeCommit'));
+  return {
+    entry: 'subscriber',
+    nodes: around[isBeforeCommit ? 'inside' : (LIFECYCLE.get(event) ?? 'after')],
+    isAlways: true,
+  };
 }
 
 /** Returns the flush that a bundle makes before or after it calls a method. */
@@ -126,7 +130,7 @@ export function runsAtEnd(state: InterpreterState, { file, id }: FunctionValue):
 /** True if an end-of-request listener publishes in a loop over a list, and the code that fills the list was not found. */
 function drainsUnseenList(state: InterpreterState, value: FunctionValue, nodes: readonly Node[]): boolean {
   // `busState` knows the functions that publish a list whose filling code was found.
-  const isFollowed = [...busState(state).tellers.values()].some(
+  const isFollowed = [...busState(state).deferredPublishers.values()].some(
     (each) => each.value.file === value.file && each.value.id === value.id,
   );
   return runsAtEnd(state, value) && !isFollowed && publishesInLoop(nodes);
@@ -207,7 +211,7 @@ function eventBySignature(state: InterpreterState, ref: ClassRef, { name, parame
 }
 
 /** Classifies a method as a cron task, a console command or an HTTP action, by its attributes and its class. */
-export function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
+export function entryKindOf(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
   const attributes = [...fact.decorators, ...state.program.classFact(ref).decorators].map(({ name }) => name);
   const names = [...attributes, ...ancestorsOf(state, ref).keys()];
   const has = (pattern: RegExp): boolean => names.some((name) => pattern.test(name));

@@ -25,7 +25,7 @@ export interface Envelope {
 const STAMP = /^Symfony\\Component\\Messenger\\Stamp\\(?:TransportNames|DispatchAfterCurrentBus)Stamp$/;
 
 /** Evaluates `new Envelope(…)`, or `new` of a stamp that decides where or when a message goes. Null for other classes. */
-export function construct(className: string, args: readonly Value[]): Value | null {
+export function constructEnvelope(className: string, args: readonly Value[]): Value | null {
   if (libraryTypeOf(className) === 'envelope') return wrap(args[0] ?? UNKNOWN, args.slice(1));
   return STAMP.test(className)
     ? external(className, className, { extra: new Map([['argument', args[0] ?? UNKNOWN]]) })

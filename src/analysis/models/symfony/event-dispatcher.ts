@@ -12,7 +12,7 @@ import { projectOf, settingsGap } from './application.js';
 import { END_EVENT } from './buffers.js';
 import { deliver, pushOneOf } from './deliveries.js';
 import { toDoubt } from './effects.js';
-import { eventNamesOf, hasHole, HOLE, isTelling, matchesPartialName } from './event-names.js';
+import { eventNamesOf, hasHole, HOLE, isSpecific, matchesPartialName } from './event-names.js';
 import { eventListenersOf, type Listener } from './listeners.js';
 import { messageClassesOf, type MessageClass } from './routing.js';
 
@@ -23,23 +23,27 @@ export const eventState = modelState(() => ({
   perhapsCalled: new Map<Listener, string>(),
 }));
 
-const NAME_EVENT = "The event's name is not known here. Pass a constant, or a choice between constants.";
-const TYPE_EVENT = "The event's class is not known here. Declare it, or pass the event's name as a constant.";
+const UNKNOWN_NAME_HINT = "The event's name is not known here. Pass a constant, or a choice between constants.";
+const UNKNOWN_CLASS_HINT = "The event's class is not known here. Declare it, or pass the event's name as a constant.";
 
 /** Evaluates `dispatch($event, $name)`: runs the listeners of the name, or else of the event's class. `HOLE` is unknown text in a name. */
 export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call): Value {
-  const [event = UNKNOWN, given] = call.args;
+  const [event = UNKNOWN, nameArgument] = call.args;
   const byName = eventListenersOf(state);
   const { called, perhapsCalled } = eventState(state);
   const classes = messageClassesOf(state, frame.file, event);
-  const isNamed = given !== undefined && given.kind !== 'undefined';
-  const names = isNamed ? eventNamesOf(state, frame, call.fact.args[1], given) : classes.length === 0 ? [HOLE] : [];
+  const isNamed = nameArgument !== undefined && nameArgument.kind !== 'undefined';
+  const names = isNamed
+    ? eventNamesOf(state, frame, call.fact.args[1], nameArgument)
+    : classes.length === 0
+      ? [HOLE]
+      : [];
   const isVisible = ({ file }: Listener): boolean => projectOf(state).isVisibleFrom(file, frame.file);
   const matching = (name: string): readonly Listener[] =>
     [...byName]
       .flatMap(([subject, listeners]) => (matchesPartialName(name, subject) ? listeners : []))
-      .filter((listener) => isVisible(listener) && mayTake(state, listener, classes));
-  const named = names.filter(isTelling).flatMap((name) => {
+      .filter((listener) => isVisible(listener) && mayAccept(state, listener, classes));
+  const named = names.filter(isSpecific).flatMap((name) => {
     const all = hasHole(name) ? new Set(matching(name).map(({ subject }) => subject)) : [name];
     return [...all].map((subject) => ({ name: subject, value: event, isGuess: hasHole(name) }));
   });
@@ -52,14 +56,14 @@ export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call)
   });
   pushOneOf(frame, arms);
   // A name that is too vague may reach any matching listener. The call is reported as unresolved if one writes or publishes.
-  const others = names.filter((name) => !isTelling(name)).flatMap(matching);
-  for (const listener of others)
+  const candidates = names.filter((name) => !isSpecific(name)).flatMap(matching);
+  for (const listener of candidates)
     if (!perhapsCalled.has(listener)) perhapsCalled.set(listener, `${frame.file}:${call.fact.line}`);
   pushLeftOut(
     frame,
     call,
-    others.map(({ value }) => state.program.functionFact(value.file, value.id)),
-    isNamed ? NAME_EVENT : TYPE_EVENT,
+    candidates.map(({ value }) => state.program.functionFact(value.file, value.id)),
+    isNamed ? UNKNOWN_NAME_HINT : UNKNOWN_CLASS_HINT,
   );
   const gap = settingsGap(state, frame.file);
   if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'publish', gap));
@@ -80,7 +84,7 @@ export function addListener(state: InterpreterState, frame: Frame, call: Call): 
 }
 
 /** True if a listener's parameter type allows one of the event's classes. Only a project class restricts it. `isMade`: built by `new`. */
-function mayTake(state: InterpreterState, { value }: Listener, classes: readonly MessageClass[]): boolean {
+function mayAccept(state: InterpreterState, { value }: Listener, classes: readonly MessageClass[]): boolean {
   const type = state.program.functionFact(value.file, value.id).parameters[0]?.type;
   if (classes.length === 0 || type?.kind !== 'reference' || findClass(state, value.file, type.name) === null)
     return true;

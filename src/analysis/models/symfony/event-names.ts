@@ -17,10 +17,10 @@ export function eventNamesOf(
   e: Expression | undefined,
   value: Value,
 ): readonly string[] {
-  const written = e === undefined ? [HOLE] : writtenNames(state, frame, e);
+  const fromSyntax = e === undefined ? [HOLE] : namesFromSyntax(state, frame, e);
   const evaluated = textsOf(value);
-  const isBetter = written.includes(HOLE) ? evaluated.length >= written.length : !evaluated.some(hasHole);
-  return [...new Set(written.some(hasHole) && isBetter ? evaluated : written)];
+  const isBetter = fromSyntax.includes(HOLE) ? evaluated.length >= fromSyntax.length : !evaluated.some(hasHole);
+  return [...new Set(fromSyntax.some(hasHole) && isBetter ? evaluated : fromSyntax)];
 }
 
 export function hasHole(name: string): boolean {
@@ -28,7 +28,7 @@ export function hasHole(name: string): boolean {
 }
 
 /** True if a name is complete, or has three known letters in a row, which is enough to select its listeners. */
-export function isTelling(name: string): boolean {
+export function isSpecific(name: string): boolean {
   return !hasHole(name) || /[a-z]{3}/i.test(name);
 }
 
@@ -39,7 +39,7 @@ export function matchesPartialName(name: string, subject: string): boolean {
 }
 
 /** Returns the strings that an expression spells out, through constants, ternaries and interpolation. `isLate` marks `static::NAME`. */
-function writtenNames(state: InterpreterState, frame: Frame, e: Expression): readonly string[] {
+function namesFromSyntax(state: InterpreterState, frame: Frame, e: Expression): readonly string[] {
   if (e.kind === 'member' && e.isLate === true) {
     const texts = textsOf(evaluate(state, frame, e));
     if (!texts.some(hasHole)) return texts;
@@ -47,11 +47,11 @@ function writtenNames(state: InterpreterState, frame: Frame, e: Expression): rea
   const constant = e.kind === 'template' ? null : constantText(state, frame.file, e);
   if (constant !== null) return [constant];
   if (e.kind === 'choice')
-    return [...(e.yieldsFirst ? [e.first] : []), ...e.arms].flatMap((arm) => writtenNames(state, frame, arm));
+    return [...(e.yieldsFirst ? [e.first] : []), ...e.arms].flatMap((arm) => namesFromSyntax(state, frame, arm));
   if (e.kind === 'template')
     return e.parts.reduce<readonly string[]>(
       (starts, part) => {
-        const texts = writtenNames(state, frame, part);
+        const texts = namesFromSyntax(state, frame, part);
         const ends = starts.length * texts.length > MAX_NAMES ? [HOLE] : texts;
         return starts.flatMap((start) => ends.map((end) => start + end));
       },

@@ -27,10 +27,10 @@ function startOf(frame: Frame, call: Call): string {
 
 /** Evaluates `$outbox->quiet()`: records the declared protection, and returns the outbox, since the result has the same scope methods. */
 export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
-  const stated = (['gap', 'last-write'] as const).find((name) =>
+  const declared = (['gap', 'last-write'] as const).find((name) =>
     call.args.some((each) => each.kind === 'string' && each.value === name),
   );
-  protectionsOf(state).set(startOf(frame, call), stated ?? 'all-writes');
+  protectionsOf(state).set(startOf(frame, call), declared ?? 'all-writes');
   return outbox;
 }
 

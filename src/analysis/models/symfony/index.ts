@@ -8,13 +8,13 @@ import { noteComputedCall } from './computed-calls.js';
 import { injectArguments, serviceValue } from './container.js';
 import { dispatchesOf } from './dispatches.js';
 import { toDoubt } from './effects.js';
-import { noteOwnChange, notePropertyChange } from './entities.js';
+import { noteThisChange, notePropertyChange } from './entities.js';
 import { entryOf, runsAtEnd } from './entries.js';
-import { construct, wrap } from './envelopes.js';
+import { constructEnvelope, wrap } from './envelopes.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { constructNotification } from './mails.js';
 import { findOutsideCaller } from './outside-callers.js';
-import { classesPassedAt, notePassedClasses, watchPorts } from './port-messages.js';
+import { classesPassedAt, notePassedClasses, enableClassRecording } from './port-messages.js';
 import { registerSubscribers } from './subscribers.js';
 
 /**
@@ -25,7 +25,7 @@ export function symfonyModel(project: SymfonyProject): Model {
   return {
     setup(state) {
       setProject(state, project);
-      watchPorts(state);
+      enableClassRecording(state);
     },
     specialForm(state, frame, fact) {
       if (fact.callee.kind !== 'name' || fact.callee.name !== SYNTAX.setProperty) return null;
@@ -50,13 +50,13 @@ export function symfonyModel(project: SymfonyProject): Model {
       notePassedClasses(state, frame, call);
       return null;
     },
-    finish: noteOwnChange,
+    finish: noteThisChange,
     member: (_state, _frame, object, name) =>
       name.startsWith('$') || libraryTypeOf(object.module) === null ? null : { kind: 'method', object, name },
-    unknownMember: (_state, _frame, object, name) => (name.startsWith('$') ? propertyOf(object, name) : null),
+    unknownMember: (_state, _frame, object, name) => (name.startsWith('$') ? inheritedProperty(object, name) : null),
     construction: (_state, _frame, { kind, callee, args }) =>
       kind === 'library' && callee.kind === 'symbol'
-        ? (construct(callee.module, args) ?? constructNotification(callee.module, args))
+        ? (constructEnvelope(callee.module, args) ?? constructNotification(callee.module, args))
         : null,
     inject(state, file, request) {
       if (request.kind !== 'declaration' || request.type?.kind !== 'reference') return null;
@@ -74,7 +74,7 @@ export function symfonyModel(project: SymfonyProject): Model {
 }
 
 /** Returns a property that a project class inherits from a library class, such as `$this->_em` in a repository, or null. */
-function propertyOf(object: ExternalValue, name: string): Value | null {
+function inheritedProperty(object: ExternalValue, name: string): Value | null {
   const type = libraryTypeOf(object.module);
   if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))
     return libraryValue('entity-manager');

@@ -36,13 +36,13 @@ function findListeners(
   read: (ref: ClassRef, tag: ServiceTag) => readonly Listener[],
 ): ReadonlyMap<string, readonly Listener[]> {
   const all = concreteClassesOf(state.program).flatMap((ref) => {
-    const own = tagsOf(state, ref).flatMap((tag) => read(ref, tag));
+    const ofClass = tagsOf(state, ref).flatMap((tag) => read(ref, tag));
     // An interface and an attribute may both register one method.
     const isSame = (a: Listener, b: Listener): boolean =>
       a.value.id === b.value.id &&
       a.subject === b.subject &&
       (a.attributes['bus'] === b.attributes['bus'] || a.attributes['bus'] === undefined);
-    return own.filter((each, index) => !own.some((other, at) => at > index && isSame(each, other)));
+    return ofClass.filter((each, index) => !ofClass.some((other, at) => at > index && isSame(each, other)));
   });
   // Priority orders the listeners of one subject only: those of a message's class run before those of its interfaces.
   return groupBy(
@@ -61,7 +61,7 @@ export const messageHandlersOf = oncePerObject((state: InterpreterState) =>
   findListeners(state, (ref, { name, attributes }) => {
     if (name !== MESSAGE_HANDLER) return [];
     const listed = listedSubjects(state, ref, 'getHandledMessages');
-    const pairs: readonly Partial<Listed>[] =
+    const pairs: readonly Partial<Subscription>[] =
       listed.length > 0 ? listed : [[attributes['handles'], attributes['method']] as const];
     return pairs.flatMap(([subject, method, priority]) =>
       toListeners(state, ref, {
@@ -117,15 +117,15 @@ function classesIn(type: TypeFact | null): readonly string[] {
   return type?.kind === 'union' ? type.args.flatMap(classesIn) : type?.kind === 'reference' ? [type.name] : [];
 }
 
-type Listed = readonly [subject: string, method: string | undefined, priority?: string | null];
+type Subscription = readonly [subject: string, method: string | undefined, priority?: string | null];
 
 /** Parses the entries that a method such as `getSubscribedEvents` returns or yields, as in `['order.placed' => ['onPlaced', 10]]`. */
-export function listedSubjects(state: InterpreterState, ref: ClassRef, name: string): readonly Listed[] {
+export function listedSubjects(state: InterpreterState, ref: ClassRef, name: string): readonly Subscription[] {
   const method = methodOf(state, ref, name, true);
   if (method === null) return [];
   const fact: FunctionFact = state.program.functionFact(method.file, method.id);
   const text = (e: Expression | undefined): string | null => constantText(state, method.file, e);
-  const listed: Listed[] = [];
+  const listed: Subscription[] = [];
   const add = (subject: string | null, value?: Expression): void => {
     const methods = value === undefined ? [] : methodsIn(value);
     if (subject === null) return;

@@ -9,17 +9,17 @@ import { phpArrayElements } from '../php/functions.js';
 import { settingsOf } from './application.js';
 import { libraryTypeOf, libraryValue, type MailSender } from './library-types.js';
 import { sendForLibrary } from './messenger.js';
-import { answerOf, messageClassesOf, type MessageClass } from './routing.js';
+import { callGetter, messageClassesOf, type MessageClass } from './routing.js';
 
-const PACKAGE = 'Symfony\\Component\\Notifier\\';
+const NOTIFIER_NAMESPACE = 'Symfony\\Component\\Notifier\\';
 
 /** The message that each channel of the Notifier dispatches. The channel `browser` has none. */
 const MESSAGES: ReadonlyMap<string, string> = new Map([
   ['email', SEND_EMAIL_MESSAGE],
-  ['chat', `${PACKAGE}Message\\ChatMessage`],
-  ['sms', `${PACKAGE}Message\\SmsMessage`],
-  ['push', `${PACKAGE}Message\\PushMessage`],
-  ['desktop', `${PACKAGE}Message\\DesktopMessage`],
+  ['chat', `${NOTIFIER_NAMESPACE}Message\\ChatMessage`],
+  ['sms', `${NOTIFIER_NAMESPACE}Message\\SmsMessage`],
+  ['push', `${NOTIFIER_NAMESPACE}Message\\PushMessage`],
+  ['desktop', `${NOTIFIER_NAMESPACE}Message\\DesktopMessage`],
 ]);
 
 export const MAIL_METHODS: readonly string[] = ['send', 'sendConfirmationEmailMessage', 'sendResettingEmailMessage'];
@@ -39,7 +39,7 @@ export function sendMail(state: InterpreterState, frame: Frame, sender: MailSend
 }
 
 function toMessageClass(state: InterpreterState, file: string, name: string): MessageClass {
-  const types = name === SEND_EMAIL_MESSAGE ? [name] : [name, `${PACKAGE}Message\\MessageInterface`];
+  const types = name === SEND_EMAIL_MESSAGE ? [name] : [name, `${NOTIFIER_NAMESPACE}Message\\MessageInterface`];
   const ancestors = new Map(types.flatMap((type) => [...ancestorsByName(state, file, type)]));
   return { name, value: external(name, name), ancestors, isGuess: false };
 }
@@ -49,8 +49,8 @@ function channelsOf(state: InterpreterState, frame: Frame, sender: MailSender, c
   if (sender === 'mailer') return ['email'];
   const classes = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN);
   if (sender !== 'notifier') {
-    const given = [...MESSAGES].filter(([, message]) => classes.some(({ name }) => name === message));
-    return given.length > 0 ? given.map(([channel]) => channel) : [sender === 'chatter' ? 'chat' : 'sms'];
+    const matching = [...MESSAGES].filter(([, message]) => classes.some(({ name }) => name === message));
+    return matching.length > 0 ? matching.map(([channel]) => channel) : [sender === 'chatter' ? 'chat' : 'sms'];
   }
   const named = classes.flatMap((each) => channelsOfNotification(state, frame, each, call));
   const { channels: byPolicy } = settingsOf(state, frame.file).mail;
@@ -66,7 +66,7 @@ function channelsOfNotification(
   call: Call,
 ): readonly string[] {
   const list =
-    value.kind === 'external' ? value.extra?.get('channels') : answerOf(state, frame, value, ['getChannels', call]);
+    value.kind === 'external' ? value.extra?.get('channels') : callGetter(state, frame, value, ['getChannels', call]);
   const listed = phpArrayElements([list ?? UNKNOWN]).flatMap(alternatives);
   if (listed.length > 0 && listed.every((each) => each.kind === 'string')) return listed.map((each) => each.value);
   return [...ancestors.keys()].flatMap(

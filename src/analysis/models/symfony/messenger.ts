@@ -18,7 +18,7 @@ import { NO_ROUTE, siteOf, toDispatch, toDoubt, toPublish, toTransaction, toWrit
 import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
 import { messageHandlersOf, type Listener } from './listeners.js';
 import {
-  answerOf,
+  callGetter,
   destinationOf,
   messageClassesOf,
   transportsOf,
@@ -86,14 +86,14 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   const nodes = isHandled ? [toDispatch(state, site, body)] : body;
   const isDeferred =
     envelope.isDeferred ||
-    (classes.length > 0 && classes.every((each) => defaultsOf(dispatch, each)?.isDeferred === true));
+    (classes.length > 0 && classes.every((each) => defaultStampsOf(dispatch, each)?.isDeferred === true));
   return isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
 }
 
 /** Returns the envelope from `getDefaultStamps()`. Stamps passed to `dispatch` take priority. */
-function defaultsOf({ state, frame, call }: Dispatch, { value, ancestors }: MessageClass): Envelope | undefined {
+function defaultStampsOf({ state, frame, call }: Dispatch, { value, ancestors }: MessageClass): Envelope | undefined {
   if (!ancestors.has(DEFAULT_STAMPS_PROVIDER)) return undefined;
-  return openEnvelopes(wrap(value, [answerOf(state, frame, value, ['getDefaultStamps', call])]))[0];
+  return openEnvelopes(wrap(value, [callGetter(state, frame, value, ['getDefaultStamps', call])]))[0];
 }
 
 /** Returns alternative lists of effects ("arms"): the handlers or sends for each class that the message may have. */
@@ -103,7 +103,9 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
   const destinationsFor = (each: MessageClass): readonly Destination[] =>
     destinationsOf(
       settings,
-      envelope.transports ?? defaultsOf(dispatch, each)?.transports ?? transportsOf(state, settings.messenger, each),
+      envelope.transports ??
+        defaultStampsOf(dispatch, each)?.transports ??
+        transportsOf(state, settings.messenger, each),
     );
   // Classes guessed from a declared type share one publish per destination.
   const groups = groupBy(classes, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
@@ -154,8 +156,8 @@ function unknownMessage(dispatch: Dispatch): readonly Node[] {
   const certain = envelope.transports ?? (routing.size === 1 ? routing.get('*') : undefined);
   const possible = [...transports].filter(([, { isForFailures }]) => !isForFailures).map(([name]) => name);
   const destination = destinationsOf(settings, certain ?? possible).find((each) => each !== 'sync');
-  const handled = toDoubt(frame, call, 'write');
-  if (destination === undefined) return [handled];
+  const possibleWrite = toDoubt(frame, call, 'write');
+  if (destination === undefined) return [possibleWrite];
   const sent = send(dispatch, [], destination);
   return certain !== undefined || destination === 'same-database' ? [sent] : [{ ...sent, transport: 'unknown' }];
 }
@@ -185,12 +187,12 @@ function send(
   const { parts, queued } = messengerState(state);
   for (const handler of classes.flatMap((each) => handlersFor(dispatch, each)))
     getOrMake(queued, handler, () => new Set<string>()).add(bus);
-  const only = classes.length === 1 ? classes[0]?.name : undefined;
+  const soleClass = classes.length === 1 ? classes[0]?.name : undefined;
   return toPublish(frame, call, {
     bus: MESSENGER,
     transport,
-    destination: only === undefined ? null : shortName(only),
-    part: only === undefined ? 0 : getOrMake(parts, only, () => parts.size + 1),
+    destination: soleClass === undefined ? null : shortName(soleClass),
+    part: soleClass === undefined ? 0 : getOrMake(parts, soleClass, () => parts.size + 1),
     messageClasses: classes.map(({ name, ancestors }) => ({ name, ancestors: [...ancestors.keys()] })),
     route: { ...NO_ROUTE, client: bus },
     event: envelope.event,
@@ -232,14 +234,14 @@ export function sendForLibrary(
   const settings = settingsOf(state, frame.file);
   const gap = settingsGap(state, frame.file);
   if (gap !== undefined) frame.nodes.push({ ...toDoubt(frame, call, 'publish', gap), isTold: true });
-  const leavesBy = (some: readonly MessageClass[]): Exclude<Destination, 'sync'> | undefined =>
+  const asyncDestination = (some: readonly MessageClass[]): Exclude<Destination, 'sync'> | undefined =>
     destinationsOf(
       settings,
       some.flatMap((each) => transportsOf(state, settings.messenger, each)),
     ).find((each) => each !== 'sync');
-  const destination = leavesBy(classes);
+  const destination = asyncDestination(classes);
   if (destination === undefined) return;
-  const queued = classes.filter((each) => leavesBy([each]) !== undefined);
+  const queued = classes.filter((each) => asyncDestination([each]) !== undefined);
   const envelope = { message: UNKNOWN, transports: null, isDeferred: false, event: null };
   frame.nodes.push({ ...send({ state, frame, call, settings, bus, envelope }, queued, destination), bus: library });
 }

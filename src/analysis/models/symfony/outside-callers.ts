@@ -12,7 +12,7 @@ import type { ClassRef } from '../../symbols/program.js';
 import { isSubscriber } from '../bus/subscribed.js';
 import { ancestorsByName, ancestorsOf, findClass, type Ancestor } from '../php/classes.js';
 import { computedCallers } from './computed-calls.js';
-import { kindOfClass } from './entries.js';
+import { entryKindOf } from './entries.js';
 import { eventState } from './event-dispatcher.js';
 import { libraryTypeOf } from './library-types.js';
 import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.js';
@@ -21,7 +21,7 @@ import { eventListenersOf, messageHandlersOf, type Listener } from './listeners.
 const KNOWN_TYPE =
   /^[^\\]*$|Trait$|AwareInterface$|^Symfony\\Component\\(?:Console|Scheduler|Messenger\\Handler)\\|\\(?:AbstractController|AbstractFOSRestController|ServiceSubscriberInterface|ResetInterface)$|^Symfony\\Bundle\\FrameworkBundle\\(?:Controller|Command)\\/;
 /** Interfaces whose only method lists listeners, such as `getSubscribedEvents`, so they cannot declare any other method. */
-const KNOWN_METHODS = /\\EventSubscriber(?:Interface)?$/;
+const SUBSCRIBER_INTERFACE = /\\EventSubscriber(?:Interface)?$/;
 /** Attributes that are modelled, or that only describe code and cause no call after a write. */
 const KNOWN_ATTRIBUTE =
   /^[^\\]*$|\\(?:AsEventListener|BeforeCommit)$|^Symfony\\(?:Component\\(?:Console|DependencyInjection|HttpKernel|Messenger|Routing|Scheduler|Security|Serializer|Validator)|Contracts\\Service|Bridge\\(?:Doctrine|Twig))\\|^(?:ApiPlatform|Doctrine|FOS\\RestBundle|Gedmo|JetBrains|JMS|Monolog|Nelmio|OpenApi|Sensio)\\/;
@@ -40,11 +40,11 @@ export function findOutsideCaller(state: InterpreterState, { file, span }: Funct
   const ref = { file, id: fact.classId };
   const computed = computedCallers(state).get(fact);
   if (computed !== undefined) return `may be called in ${computed}, under a name that is not known`;
-  const own = isAction(fact) ? undefined : findLibraryAttribute(state, file, fact.decorators);
-  if (own !== undefined) return `may be called by the library of its attribute '${own}'`;
+  const methodAttribute = isAction(fact) ? undefined : findLibraryAttribute(state, file, fact.decorators);
+  if (methodAttribute !== undefined) return `may be called by the library of its attribute '${methodAttribute}'`;
   const listeners = listenersIn(state).get(key);
   if (listeners !== undefined)
-    return listeners.map((each) => findDispatcher(state, each)).find((each) => each !== null) ?? null;
+    return listeners.map((each) => describeUnseenDispatch(state, each)).find((each) => each !== null) ?? null;
   if (handlersIn(state).has(key) || isSubscriber(state, { file, id: fact.id }) || isAction(fact)) return null;
   // `isHidden` means private or protected.
   const [isCalled, isPublic] = [state.called.has(key), fact.isHidden !== true];
@@ -57,7 +57,7 @@ export function findOutsideCaller(state: InterpreterState, { file, span }: Funct
   const event = fact.parameters[0]?.type?.name ?? '';
   if (event.endsWith('Event') && event.includes('\\'))
     return `takes a '${shortName(event)}', and no call or registration of it was found`;
-  return isPublic && kindOfClass(state, ref, fact) === 'unknown'
+  return isPublic && entryKindOf(state, ref, fact) === 'unknown'
     ? 'has no caller that was found in the project, so configuration, a template or a library may call it'
     : null;
 }
@@ -84,7 +84,7 @@ function findLibraryInterface(state: InterpreterState, ref: ClassRef, fact: Func
     program.interfaceFact(declaration.file, name)?.members.some((each) => each.name === fact.name) === true;
   return interfaces.some(declares)
     ? undefined
-    : interfaces.find((each) => isLibraryType(each) && !KNOWN_METHODS.test(each.name))?.name;
+    : interfaces.find((each) => isLibraryType(each) && !SUBSCRIBER_INTERFACE.test(each.name))?.name;
 }
 
 /** True for an unmodelled library type. A null `declaration` means that the project does not declare it. */
@@ -93,7 +93,7 @@ function isLibraryType({ name, declaration }: Ancestor): boolean {
 }
 
 /** Returns a phrase on why unseen code may dispatch a listener's event, or null if only analysed code does. */
-function findDispatcher(state: InterpreterState, listener: Listener): string | null {
+function describeUnseenDispatch(state: InterpreterState, listener: Listener): string | null {
   const { subject, file } = listener;
   const { called, perhapsCalled } = eventState(state);
   const [owner = ''] = subject.split('::');

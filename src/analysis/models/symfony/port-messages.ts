@@ -10,23 +10,27 @@ import { phpArrayElements } from '../php/functions.js';
 import { libraryTypeOf } from './library-types.js';
 import { messageClassesOf } from './routing.js';
 
-const passed = modelState(() => ({ isNeeded: false, classes: new Map<string, Set<string>>() }));
+const passedClasses = modelState(() => ({ isNeeded: false, classes: new Map<string, Set<string>>() }));
 
 /** Turns recording on if the project imports a broker client. A client takes bytes, so only calls of its wrapper (port) show the class. */
-export function watchPorts(state: InterpreterState): void {
-  passed(state).isNeeded = [...state.program.importedModules()].some((name) =>
+export function enableClassRecording(state: InterpreterState): void {
+  passedClasses(state).isNeeded = [...state.program.importedModules()].some((name) =>
     /^(?:amqp|enqueue)/.test(libraryTypeOf(name) ?? ''),
   );
 }
 
 export function notePassedClasses(state: InterpreterState, frame: Frame, call: Call): void {
-  if (!passed(state).isNeeded || call.args.length === 0) return;
-  const known = getOrMake(passed(state).classes, spanKey(spanOf(frame.file, call.fact)), () => new Set<string>());
+  if (!passedClasses(state).isNeeded || call.args.length === 0) return;
+  const known = getOrMake(
+    passedClasses(state).classes,
+    spanKey(spanOf(frame.file, call.fact)),
+    () => new Set<string>(),
+  );
   for (const { name } of messageClassesOf(state, frame.file, union(...call.args, ...phpArrayElements(call.args))))
     known.add(name);
 }
 
 /** Returns the classes of the arguments recorded at a call site. */
 export function classesPassedAt(state: InterpreterState, span: Span): readonly string[] {
-  return [...(passed(state).classes.get(spanKey(span)) ?? [])].sort();
+  return [...(passedClasses(state).classes.get(spanKey(span)) ?? [])].sort();
 }

@@ -27,23 +27,25 @@ export interface MessageClass {
 
 /** Returns the classes that a value may have; none if it is unknown. */
 export function messageClassesOf(state: InterpreterState, file: string, message: Value): readonly MessageClass[] {
-  const seen = alternatives(message);
+  const values = alternatives(message);
   // Instances guessed from a declared type are a limited sample, so add the type's other implementations and subclasses.
-  const others = seen.some((each) => each.kind === 'instance' && each.isGuess) ? classesLeftOut(seen) : [];
-  const classes = [...seen, ...others.map((ref) => instanceOf(ref, true))].flatMap((value): readonly MessageClass[] => {
-    if (value.kind === 'instance')
-      return [
-        { name: nameOf(state, value.ref), value, ancestors: ancestorsOf(state, value.ref), isGuess: value.isGuess },
-      ];
-    return value.kind === 'external'
-      ? [{ name: value.module, value, ancestors: ancestorsByName(state, file, value.module), isGuess: false }]
-      : [];
-  });
+  const others = values.some((each) => each.kind === 'instance' && each.isGuess) ? classesLeftOut(values) : [];
+  const classes = [...values, ...others.map((ref) => instanceOf(ref, true))].flatMap(
+    (value): readonly MessageClass[] => {
+      if (value.kind === 'instance')
+        return [
+          { name: nameOf(state, value.ref), value, ancestors: ancestorsOf(state, value.ref), isGuess: value.isGuess },
+        ];
+      return value.kind === 'external'
+        ? [{ name: value.module, value, ancestors: ancestorsByName(state, file, value.module), isGuess: false }]
+        : [];
+    },
+  );
   return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
 }
 
 /** Returns the result of `$message->name()`, which a library calls during `call`. The method's effects are discarded. */
-export function answerOf(
+export function callGetter(
   state: InterpreterState,
   frame: Frame,
   message: Value,
@@ -52,8 +54,8 @@ export function answerOf(
   let answer: Value = UNKNOWN;
   collect(frame, () => {
     const method = memberValue(state, frame, message, name);
-    const asked: Call = { ...call, args: [], fact: { ...call.fact, args: [], argumentNames: undefined } };
-    if (method.kind === 'function') answer = invoke(state, frame, method, asked, false).value;
+    const getterCall: Call = { ...call, args: [], fact: { ...call.fact, args: [], argumentNames: undefined } };
+    if (method.kind === 'function') answer = invoke(state, frame, method, getterCall, false).value;
   });
   return answer;
 }
@@ -79,8 +81,8 @@ function attributeTransports(state: InterpreterState, { declaration }: Ancestor)
   const attribute = declaration?.attributes.find(
     ({ name }) => name === 'Symfony\\Component\\Messenger\\Attribute\\AsMessage',
   );
-  const given = attribute === undefined ? undefined : attributeArgument(attribute, 'transport', 0);
-  return (given?.kind === 'array' ? given.items : [given]).flatMap(
+  const argument = attribute === undefined ? undefined : attributeArgument(attribute, 'transport', 0);
+  return (argument?.kind === 'array' ? argument.items : [argument]).flatMap(
     (each) => constantText(state, declaration?.file ?? '', each) ?? [],
   );
 }
@@ -91,9 +93,9 @@ export function destinationOf(
   name: string | null,
   defaultConnection = 'default',
 ): Destination {
-  const own = name === null ? undefined : transports.get(name);
+  const configured = name === null ? undefined : transports.get(name);
   // Symfony's `outbox:` option names another transport, which stores the message first.
-  const transport = own?.outbox == null ? own : transports.get(own.outbox);
+  const transport = configured?.outbox == null ? configured : transports.get(configured.outbox);
   if (transport?.kind === 'sync') return 'sync';
   return transport?.kind === 'doctrine' && transport.connection === defaultConnection ? 'same-database' : 'broker';
 }

@@ -21,10 +21,10 @@ function queuedClassesOf(state: InterpreterState, handler: Listener): readonly s
   const subclasses = symbol === null ? [] : state.program.concreteClasses(symbol).map((ref) => nameOf(state, ref));
   const classes = subclasses.length > 0 ? subclasses : [subject];
   const source = attributes['fromTransport'] ?? attributes['from_transport'];
-  const isSent = (transport: string): boolean => destinationOf(settings.messenger, transport) !== 'sync';
-  if (source !== undefined) return isSent(source) ? classes : [];
+  const isAsync = (transport: string): boolean => destinationOf(settings.messenger, transport) !== 'sync';
+  if (source !== undefined) return isAsync(source) ? classes : [];
   const routed = classes.filter((name) =>
-    transportsOf(state, settings.messenger, { name, ancestors: ancestorsByName(state, file, name) }).some(isSent),
+    transportsOf(state, settings.messenger, { name, ancestors: ancestorsByName(state, file, name) }).some(isAsync),
   );
   if (routed.length > 0) return routed;
   // Without routing, a dispatch may still name a transport in a stamp, or another service may send the message.

@@ -41,11 +41,11 @@ const INTERFACES: Readonly<Record<string, string>> = {
 
 const AUTOCONFIGURE_TAG = 'Symfony\\Component\\DependencyInjection\\Attribute\\AutoconfigureTag';
 
-const known = modelState(() => new Map<string, readonly ServiceTag[]>());
+const tagCache = modelState(() => new Map<string, readonly ServiceTag[]>());
 
 /** Returns the tags that a class has as a service: from the configuration, its attributes and its interfaces. */
 export function tagsOf(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
-  return getOrMake(known(state), classKey(ref), () => [...configuredTags(state, ref), ...attributeTags(state, ref)]);
+  return getOrMake(tagCache(state), classKey(ref), () => [...configuredTags(state, ref), ...attributeTags(state, ref)]);
 }
 
 /** Returns the tags from service definitions, `resource:` and `_instanceof` entries, `#[AutoconfigureTag]` and known interfaces. */
@@ -71,12 +71,12 @@ function configuredTags(state: InterpreterState, ref: ClassRef): readonly Servic
 
 /** Reads `#[AutoconfigureTag('name', ['bus' => …])]`. The name defaults to `owner`, the type that has the attribute. */
 function autoconfiguredTag(state: InterpreterState, file: string, attribute: DecoratorFact, owner: string): ServiceTag {
-  const given = attribute.args[1];
-  const list = attributeArgument(attribute, 'attributes', 1) ?? given;
+  const positional = attribute.args[1];
+  const list = attributeArgument(attribute, 'attributes', 1) ?? positional;
   const entries = list?.kind === 'object' ? list.properties.map(({ name, value }) => [name ?? '', value] as const) : [];
   return {
     name: constantText(state, file, attributeArgument(attribute, 'name', 0)) ?? owner,
-    attributes: toAttributes(state, file, entries),
+    attributes: toTagOptions(state, file, entries),
   };
 }
 
@@ -89,7 +89,7 @@ function attributeTags(state: InterpreterState, ref: ClassRef): readonly Service
       const entries = parameters.map((each, position) => [each, attributeArgument(attribute, each, position)] as const);
       return name === undefined
         ? []
-        : { name, attributes: { ...toAttributes(state, file, entries), ...(method === null ? {} : { method }) } };
+        : { name, attributes: { ...toTagOptions(state, file, entries), ...(method === null ? {} : { method }) } };
     });
   const onMethods = chainOf(state, ref).flatMap((cls) =>
     state.program
@@ -100,7 +100,7 @@ function attributeTags(state: InterpreterState, ref: ClassRef): readonly Service
 }
 
 /** Returns a tag's options, which Symfony also calls attributes. Options without a constant value are dropped. */
-function toAttributes(
+function toTagOptions(
   state: InterpreterState,
   file: string,
   entries: readonly (readonly [string, Expression | undefined])[],

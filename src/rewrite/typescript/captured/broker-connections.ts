@@ -9,7 +9,7 @@ import { injectionsOf, toPattern } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
 import { bare, calledBy, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { constructionsOf, isRepeated } from '../trace/pools.js';
+import { constructionsOf, runsPerElement } from '../trace/pools.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
@@ -99,7 +99,8 @@ function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression,
   const fn = enclosingFunction(cluster);
   const isCluster = (node: ts.Node): boolean =>
     ts.isCallOrNewExpression(node) && node.expression.getText().endsWith('Cluster');
-  if (!isCluster(cluster) || isCluster(other) || enclosingFunction(other) !== fn || isRepeated(cluster)) return false;
+  if (!isCluster(cluster) || isCluster(other) || enclosingFunction(other) !== fn || runsPerElement(cluster))
+    return false;
   const targetOf = ({ parent }: ts.Node): unknown => {
     if (ts.isReturnStatement(parent)) return fn;
     if (ts.isConditionalExpression(parent)) return parent;
@@ -108,7 +109,7 @@ function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression,
   };
   if (targetOf(cluster) === null || targetOf(cluster) !== targetOf(other)) return false;
   const [caller, second] = fn === null ? [cluster] : code.callersOf(fn);
-  return caller !== undefined && second === undefined && enclosingFunction(caller) === null && !isRepeated(caller);
+  return caller !== undefined && second === undefined && enclosingFunction(caller) === null && !runsPerElement(caller);
 }
 
 /** Returns the addresses to which a call connects, or nothing if it is no call of this maker. */
@@ -238,5 +239,5 @@ function passedAs(code: Code, node: ts.Node): readonly ts.Node[] {
 function isElement(node: ts.Node): boolean {
   if (ts.isPropertyAccessExpression(node)) return isElement(node.expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return declaration !== null && isRepeated(declaration);
+  return declaration !== null && runsPerElement(declaration);
 }

@@ -2,7 +2,7 @@ import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callBusRewriter } from '../stacks/buses.js';
-import { isLeftAlone } from '../rules/failure-rules.js';
+import { needsNoCapture } from '../rules/failure-rules.js';
 import { waitedNode } from '../rules/unawaited-work.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/deferral.js';
@@ -54,7 +54,7 @@ export function capturePublishes(state: ScopeState): Captured {
   const stored: PublishStep[] = [];
   const blocks = new Map<PublishStep, SendBlock | null>();
   for (const step of publishes) {
-    if (isLeftAlone(state, step)) continue;
+    if (needsNoCapture(state, step)) continue;
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];

@@ -24,7 +24,7 @@ const QUEUE_CHOOSES_ID =
 export function findResultUses(code: Code, step: PublishStep, isInBlock: boolean): ResultUses {
   const { node, call, frame, bus, method } = step;
   const walk = new ResultWalk(code, standInFor(step, isInBlock));
-  if (isInBlock) walk.leave(frame, call, ANSWER);
+  if (isInBlock) walk.followToCaller(frame, call, ANSWER);
   else if (node !== call) walk.follow(node, frame, ANSWER);
   else
     walk.follow(call, frame, {

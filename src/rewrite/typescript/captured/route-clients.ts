@@ -14,7 +14,7 @@ import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { askForConnection } from './broker-connections.js';
 import { unwrapCapture } from './event-types.js';
 import { checkQueueBackend } from './queue-backend.js';
-import { topLevel } from '../trace/top-level.js';
+import { resolveTopLevel } from '../trace/top-level.js';
 import { bullmqProQuestion, clientQuestion } from '../../engine/questions/messages.js';
 
 export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
@@ -97,7 +97,7 @@ function toClient(code: Code, token: ts.Expression): NonNullable<NewRoute['clien
   const value = toPattern(code, { node: token, frame: null });
   if (!value.includes('*')) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
   const name = token.getText().split('.')[0] ?? '';
-  const declaration = findVariable(token, name) ?? topLevel(code, fileOf(token), name);
+  const declaration = findVariable(token, name) ?? resolveTopLevel(code, fileOf(token), name);
   const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
   return isExported ? { text: token.getText(), import: { name, file: fileOf(declaration) } } : null;
 }

@@ -13,7 +13,7 @@ import { finishEdits, specifierOf } from '../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../editing/requires.js';
 import { findVariable } from '../../../editing/scope.js';
 import { indentAt, quoted } from '../../../editing/style.js';
-import { isEmit } from '../trace/listeners.js';
+import { isEmitStatement } from '../trace/listeners.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../workspace/libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
@@ -92,7 +92,7 @@ export class ScopeEdits implements SpanEdits {
       this.listeners.push(node);
       return this.needFunction(node, name);
     }
-    if (name === 'waitFor' && isEmit(this.code, node)) this.emitAsync(node);
+    if (name === 'waitFor' && isEmitStatement(this.code, node)) this.emitAsync(node);
     // The scan looks for the call at the start of its chain, so it takes over parentheses that are there.
     const parentheses = name === 'enlist' || name === 'capture' ? parenthesesAround(node) : null;
     const { file, start, end } = rangeOf(parentheses ?? node);

@@ -14,7 +14,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import { changedBy } from '../rules/default-places.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { cannotFollow, meetingOf } from '../trace/branches.js';
+import { cannotFollow, commonFrameOf } from '../trace/branches.js';
 import { oncePerView } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
@@ -108,7 +108,7 @@ function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
 function hasEnded(step: Step, place: Level): boolean {
   if (isUnder(step, place)) return false;
   if (!isQuery(step)) return true;
-  const [own, other] = meetingOf(step, place) ?? [];
+  const [own, other] = commonFrameOf(step, place) ?? [];
   if (own === undefined || other === undefined || flowOf(step, true).isUnawaited) return false;
   // In `Promise.all([save(), notify()])` both run at once.
   const { node } = useOf(own.node);

@@ -86,7 +86,7 @@ export function planCommits(
     if (open.length === 0 || isQuery(step)) continue;
     const level = findPlace(state, step, open);
     if (level !== undefined) places.push({ level, step });
-    else if (stopsIfStuck) return { holds, writes, barriers, stuck: [step], places: [] };
+    else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
     else stuck.push(step);
   }
   for (const write of indexOf(steps).writes.all) {

@@ -3,7 +3,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { findEffectsOfHooks } from '../rules/hooks.js';
 import { checkCollections } from '../rules/mongodb-rules.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { checkMembership } from '../rules/query-rules.js';
+import { checkSharedConnection } from '../rules/query-rules.js';
 import { withPoolLibrary } from '../rules/service-rules.js';
 import { indexOf } from '../trace/step-index.js';
 import { describe, type Step } from '../trace/trace.js';
@@ -19,7 +19,7 @@ export function findObstacle(
 ): string | null {
   const { externals, publishes, writes: all } = indexOf(state.steps);
   const verdict = new Verdict({});
-  checkMembership({ ...state, verdict });
+  checkSharedConnection({ ...state, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
   const [stated] = [traced, verdict].flatMap(({ reasons, questions }) => [
     ...reasons.map(({ message }) => message),

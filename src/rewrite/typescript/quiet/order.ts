@@ -2,7 +2,7 @@
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
-import { cannotFollow, meetingOf } from '../trace/branches.js';
+import { cannotFollow, commonFrameOf } from '../trace/branches.js';
 import { findExits } from '../trace/exits.js';
 import { indexOf } from '../trace/step-index.js';
 import {
@@ -52,7 +52,7 @@ const ALWAYS_ENTERED: ReadonlySet<FrameKind> = new Set(['call', 'then', 'executo
 
 /** Returns the code around a step that a run may skip and still reach `other`: branches, loop bodies and the like. */
 function guardsOf(step: Level, other: Level): readonly Level[] {
-  const [meeting, met] = meetingOf(step, other) ?? [];
+  const [meeting, met] = commonFrameOf(step, other) ?? [];
   const guards: Level[] = [];
   for (const level of levelsOf(step)) {
     const { frame } = level;

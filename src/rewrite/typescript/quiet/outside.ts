@@ -8,7 +8,7 @@ import { holdsLock } from '../rules/lock-shapes.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { findSharedChanges } from '../rules/shared-state.js';
 import type { Change } from '../rules/state-sites.js';
-import { meetingOf } from '../trace/branches.js';
+import { commonFrameOf } from '../trace/branches.js';
 import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
 import { framesOf, indexOf } from '../trace/step-index.js';
@@ -90,7 +90,7 @@ function locate({ node, calls }: Change, frames: readonly Frame[]): readonly Lev
 }
 
 function endsFirst(step: Step, level: Level): boolean {
-  const [one, other] = meetingOf(step, level) ?? [];
+  const [one, other] = commonFrameOf(step, level) ?? [];
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 

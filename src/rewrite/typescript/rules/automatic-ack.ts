@@ -8,15 +8,15 @@ import { isTestFile, projectOf, type Project } from '../../../editing/project.js
 /** Warns if a Nest RabbitMQ server lacks `noAck: false`. The broker then drops a message on delivery, which no inbox can undo. */
 export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly string[] {
   const project = projectOf(workspace);
-  const isOwn = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);
-  const made = project
+  const isServiceFile = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);
+  const servers = project
     .filesMentioning('Microservice', service.root)
-    .filter(isOwn)
+    .filter(isServiceFile)
     .flatMap((file) => serversIn(project, file));
   const file =
-    made.length > 0
-      ? made.find(({ isAutomatic }) => isAutomatic)?.file
-      : guessServer(subscriber, project, project.filesMentioning('Transport.RMQ', service.root).filter(isOwn));
+    servers.length > 0
+      ? servers.find(({ isAutomatic }) => isAutomatic)?.file
+      : guessServer(subscriber, project, project.filesMentioning('Transport.RMQ', service.root).filter(isServiceFile));
   if (file === undefined) return [];
   return [
     `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
@@ -47,8 +47,8 @@ function serversIn(
       if (ts.isCallExpression(node) && /\.(?:create|connect)Microservice$/.test(node.expression.getText()))
         calls.push(node);
     });
-  return calls.flatMap(({ expression, arguments: given }) => {
-    const options = given[expression.getText().endsWith('createMicroservice') ? 1 : 0];
+  return calls.flatMap(({ expression, arguments: args }) => {
+    const options = args[expression.getText().endsWith('createMicroservice') ? 1 : 0];
     const nodes =
       options === undefined ? [] : findReachableNodes(project, { file, node: options }).map(({ node }) => node);
     if (!nodes.some((node) => ts.isPropertyAccessExpression(node) && node.getText() === 'Transport.RMQ')) return [];
@@ -58,12 +58,12 @@ function serversIn(
         node.name.getText() === 'noAck',
     );
     // A helper may take the setting as a parameter: `rmqOptions(queue, false)`.
-    const isGiven =
+    const passesFalse =
       options !== undefined &&
       ts.isCallExpression(options) &&
       options.arguments.some((each) => each.getText() === 'false');
     const isOff =
-      settings.some((node) => node.getText().endsWith('false')) || (isGiven && settings.some(ts.isParameter));
+      settings.some((node) => node.getText().endsWith('false')) || (passesFalse && settings.some(ts.isParameter));
     return { file, isAutomatic: !isOff };
   });
 }

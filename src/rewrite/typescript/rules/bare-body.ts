@@ -47,10 +47,10 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
     call,
     (node): node is ts.CallExpression => ts.isCallExpression(node) && node.expression.getText() === 'captureCall',
   );
-  const described = host?.arguments[1];
+  const options = host?.arguments[1];
   const list =
-    described !== undefined && ts.isObjectLiteralExpression(described)
-      ? described.properties.find(({ name }) => name?.getText() === 'args')
+    options !== undefined && ts.isObjectLiteralExpression(options)
+      ? options.properties.find(({ name }) => name?.getText() === 'args')
       : undefined;
   return list !== undefined && ts.isPropertyAssignment(list) && ts.isArrayLiteralExpression(list.initializer)
     ? list.initializer.elements
@@ -59,15 +59,15 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
 
 /**
  * Returns the expression that shows a body to be a scalar or array, or null. Parameters are followed through `callers`, innermost last.
- * `isValue`: the body is serialized later, so a `string` parameter is a scalar and not JSON text.
+ * `isUnserialized`: the body is serialized later, so a `string` parameter is a scalar and not JSON text.
  */
 function findNonObject(
-  given: ts.Expression,
+  bodyNode: ts.Expression,
   callers: readonly (ts.CallExpression | null)[],
-  isValue: boolean,
+  isUnserialized: boolean,
   depth = 0,
 ): ts.Expression | null {
-  const node = unwrap(given);
+  const node = unwrap(bodyNode);
   if (depth > 12) return null;
   // A string that starts with `{` after its quote is taken for hand-written JSON.
   if (ts.isStringLiteralLike(node) || ts.isTemplateExpression(node))
@@ -79,7 +79,7 @@ function findNonObject(
   if (ts.isCallExpression(node)) {
     const [callee, [argument]] = [node.expression.getText(), node.arguments];
     if (argument !== undefined && ENCODING.test(callee))
-      return findNonObject(argument, callers, isValue || callee === 'JSON.stringify', depth + 1);
+      return findNonObject(argument, callers, isUnserialized || callee === 'JSON.stringify', depth + 1);
     return SCALAR_CALL.test(callee) && !/content|buffer|body|payload|\.value\b/i.test(callee) ? node : null;
   }
   if (!ts.isIdentifier(node)) return null;
@@ -90,14 +90,14 @@ function findNonObject(
     declaration.initializer !== undefined &&
     ts.isIdentifier(declaration.name)
   ) {
-    const found = findNonObject(declaration.initializer, callers, isValue, depth + 1);
+    const found = findNonObject(declaration.initializer, callers, isUnserialized, depth + 1);
     if (found !== null || ts.isObjectLiteralExpression(unwrap(declaration.initializer))) return found;
   }
   if (declaration !== null && ts.isParameter(declaration) && ts.isIdentifier(declaration.name)) {
     const type = declaration.type?.getText() ?? '';
-    if (SCALAR_TYPE.test(type) || (isValue && type === 'string')) return node;
+    if (SCALAR_TYPE.test(type) || (isUnserialized && type === 'string')) return node;
     const passed = callers.at(-1)?.arguments[enclosingFunction(declaration)?.parameters.indexOf(declaration) ?? -1];
-    if (passed !== undefined) return findNonObject(passed, callers.slice(0, -1), isValue, depth + 1);
+    if (passed !== undefined) return findNonObject(passed, callers.slice(0, -1), isUnserialized, depth + 1);
   }
   return SCALAR_NAME.test(node.text) ? node : null;
 }

@@ -4,19 +4,20 @@
  */
 import { isWithin } from '../../../core/place.js';
 import { bypassQuestion } from '../../engine/questions/databases.js';
-import { normalize, rowChangeOf } from '../trace/row-changes.js';
+import { normalizeTableName, rowChangeOf } from '../trace/row-changes.js';
 import { describe, isQuery, rangeOf, type QueryStep } from '../trace/trace.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 
-/** Asks whether the write may join the transaction, or refuses. `isHeld` tests whether a query runs in that transaction. */
-export function checkBypass(state: PlanState, write: QueryStep, isHeld: (step: QueryStep) => boolean): void {
+/** Asks whether the write may join the transaction, or refuses. `isInTransaction` tests whether a query runs in that transaction. */
+export function checkBypass(state: PlanState, write: QueryStep, isInTransaction: (step: QueryStep) => boolean): void {
   const { code, steps, verdict, kind } = state;
-  const own = lockedTableOf(state, write);
-  const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isHeld);
+  const writtenTable = lockedTableOf(state, write);
+  const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isInTransaction);
   // The runtime library makes such a write wait for a transaction that has locked rows of its table. '' is an unknown table.
   const locked = earlier.flatMap((step) => lockedTableOf(state, step) ?? []);
-  const waits = own !== null && locked.some((table) => table === own || table === '' || own === '');
-  if (code.isJoined && kind === 'handler' && !waits)
+  const wouldBlock =
+    writtenTable !== null && locked.some((table) => table === writtenTable || table === '' || writtenTable === '');
+  if (code.isJoined && kind === 'handler' && !wouldBlock)
     verdict.decide({ id: `${handlerQuestionId(state, 'throw')}:bypass`, ...bypassQuestion(describe(write.node)) });
   else
     verdict.refuse(
@@ -31,5 +32,5 @@ function lockedTableOf({ code, findings }: PlanState, step: QueryStep): string |
   const change = rowChangeOf(code, step);
   if (change === null ? step.action === 'read' : change.kind === 'insert') return null;
   const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
-  return normalize(write?.target ?? '') || (change?.table ?? '');
+  return normalizeTableName(write?.target ?? '') || (change?.table ?? '');
 }

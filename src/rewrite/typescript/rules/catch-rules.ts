@@ -46,7 +46,7 @@ export function checkCatches(state: PlanState): string | null {
     askAboutOutcome(state, step);
     noteReplacedError(state, step);
   }
-  noteKeptVariables(state);
+  noteStaleCounters(state);
   return checkCommitError(state);
 }
 
@@ -74,7 +74,7 @@ export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void
 }
 
 /** Returns the call-stack positions (levels) inside a `catch` that lead to a write or publish, each with the first such step. */
-const responsesAmong = oncePerObject((steps: readonly Step[]) => {
+const findStepsInCatches = oncePerObject((steps: readonly Step[]) => {
   const seen = new Set<Frame>();
   return steps
     .filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step))
@@ -105,7 +105,7 @@ export function isInCatchOf(publish: PublishStep, level: Level): boolean {
 
 /** Asks about a `catch` that writes or publishes after a failed send. It may be a compensation, whether or not it rethrows. */
 export function askAboutCompensation(state: PlanState, publish: PublishStep): void {
-  const response = responsesAmong(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
+  const response = findStepsInCatches(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
   if (response === undefined || !canCommitSoFar(state)) return;
   state.verdict.decide({
     id: handlerQuestionId(state, 'send'),
@@ -119,13 +119,13 @@ export function askAboutCompensation(state: PlanState, publish: PublishStep): vo
 
 /** Asks about code that reads a send's outcome, as in `const isSent = await publish().then(() => true, () => false)`. */
 function askAboutOutcome(state: PlanState, step: PublishStep): void {
-  const tellsOutcome = ({ node }: Level): boolean => {
+  const readsOutcome = ({ node }: Level): boolean => {
     if (!ts.isCallExpression(node) || /retry|emitAsync/i.test(node.expression.getText())) return false;
     const use = useOf(node);
     const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
     return use.isRead || end === 'value' || (end === 'returned' && methodOf(node) !== 'catch');
   };
-  const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(tellsOutcome);
+  const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(readsOutcome);
   if (reader === undefined) return;
   state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...outcomeQuestion(describe(reader.node)) });
 }
@@ -148,17 +148,17 @@ function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
 }
 
 /** Warns about `count++` or `list.push(…)` on an outer variable: after a caught error, it still counts rolled-back writes. */
-function noteKeptVariables({ span: { statements }, verdict }: PlanState): void {
+function noteStaleCounters({ span: { statements }, verdict }: PlanState): void {
   const [first] = statements;
   if (first === undefined || !isInTry(first)) return;
-  const counts = (node: ts.Node): boolean => {
+  const isAccumulation = (node: ts.Node): boolean => {
     const name = ts.isExpressionStatement(node)
       ? /^([\w$]+)[\w$.]*?(?:\.push\(|\+\+| \+= )/.exec(node.getText())?.[1]
       : undefined;
     const declaration = name === undefined ? null : findVariable(node, name);
     return declaration !== null && declaration.end <= first.pos;
   };
-  const [count] = statements.flatMap((each) => findIn(each, counts) ?? []);
+  const [count] = statements.flatMap((each) => findIn(each, isAccumulation) ?? []);
   if (count !== undefined)
     verdict.notes.add(
       `A rollback does not undo ${describe(count)}, so after a caught error it can count a write that is gone. Move it after the scope.`,

@@ -8,8 +8,15 @@ import { follow } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
 import { bare, endsOf, keyOf, originOf, packageExportOf, propertiesOf, type Origin } from '../trace/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
-import { findPools, isRepeated } from '../trace/pools.js';
-import { findInSources, isInSources, isLoaded, oncePerService, sourcesOf, sourcesWith } from '../trace/sources.js';
+import { findPools, runsPerElement } from '../trace/pools.js';
+import {
+  findInSources,
+  isInSources,
+  isLoadedAtRunTime,
+  oncePerService,
+  sourcesOf,
+  sourcesWith,
+} from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 import { clientSetupQuestion, kyselyObjectQuestion, requestContextQuestion } from '../../engine/questions/databases.js';
@@ -77,9 +84,9 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
   if (first === undefined) return;
   const origins = queries.map((step) => originOf(code, rootOf(code, step)));
   const isComplete = origins.every((origin) => origin.isComplete);
-  const isOnly =
+  const affectsAllClients =
     (setup.isOfPool || places.every(replacesInstance)) && !isComplete && findPools(code, orm).length <= places.length;
-  const used = places.find((place) => isOnly || origins.some(({ nodes }) => nodes.has(place)));
+  const used = places.find((place) => affectsAllClients || origins.some(({ nodes }) => nodes.has(place)));
   if (used !== undefined)
     verdict.refuse(
       setup.isOfPool ? 'database-unsupported' : 'hook',
@@ -87,11 +94,11 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
     );
   else if (!isComplete)
     verdict.decide({
-      id: questionId(setup.kind, code.context.service.name, namesOf(queries).join('+').replaceAll('this.', '')),
+      id: questionId(setup.kind, code.context.service.name, clientNamesOf(queries).join('+').replaceAll('this.', '')),
       ...clientSetupQuestion({
         place: describe(first),
         fault: setup.fault,
-        queries: listOf(queries),
+        queries: describeClients(queries),
         worst: setup.worst,
       }),
     });
@@ -112,12 +119,12 @@ export function rootOf(code: Code, { root, frame }: QueryStep): ts.Expression {
 }
 
 /** Returns the distinct source texts of the queries' roots, such as `this.db`, sorted. */
-export function namesOf(queries: readonly QueryStep[]): readonly string[] {
+export function clientNamesOf(queries: readonly QueryStep[]): readonly string[] {
   return [...new Set(queries.map(({ root }) => root.getText().replace(/^enlist\(([^]*)\)$/, '$1')))].sort();
 }
 
-export function listOf(queries: readonly QueryStep[]): string {
-  return namesOf(queries)
+export function describeClients(queries: readonly QueryStep[]): string {
+  return clientNamesOf(queries)
     .map((name) => `'${name}'`)
     .join(', ');
 }
@@ -126,15 +133,15 @@ type Call = ts.CallExpression | ts.NewExpression;
 
 function findCalls(code: Code, mention: RegExp, test: (call: Call) => boolean = () => true): readonly Call[] {
   return findInSources(code, mention, ts.isCallOrNewExpression).filter(
-    (call) => test(call) && isLoaded(code, fileOf(call)),
+    (call) => test(call) && isLoadedAtRunTime(code, fileOf(call)),
   );
 }
 
 function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.Node[] {
   if (httpDriver === undefined) return [];
-  return findCalls(code, /neon|xata|proxy/, ({ expression, arguments: given }) => {
+  return findCalls(code, /neon|xata|proxy/, ({ expression, arguments: args }) => {
     // The first version of kysely-neon has this name for its WebSocket dialect, which takes no `neon` function.
-    if (expression.getText() === 'NeonDialect' && !/\bneon\b/.test(given?.[0]?.getText() ?? '')) return false;
+    if (expression.getText() === 'NeonDialect' && !/\bneon\b/.test(args?.[0]?.getText() ?? '')) return false;
     const found = packageExportOf(code, expression);
     return found !== null && httpDriver.test(`${found.module}:${found.name}`);
   });
@@ -143,14 +150,16 @@ function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.N
 /** Finds `drizzle(client)` calls whose client is one connection, such as pg's `new Client()`, and not a pool. */
 function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
   const isSingle = (node: ts.Node): boolean => {
-    const made = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
+    const imported = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
     return (
-      made !== null &&
-      /^(?:pg|@neondatabase\/serverless):Client$|^mysql2\b.*:createConnection$/.test(`${made.module}:${made.name}`)
+      imported !== null &&
+      /^(?:pg|@neondatabase\/serverless):Client$|^mysql2\b.*:createConnection$/.test(
+        `${imported.module}:${imported.name}`,
+      )
     );
   };
-  return (id === 'drizzle' ? findCalls(code, /drizzle-orm\//) : []).filter(({ expression, arguments: given }) => {
-    const client = packageExportOf(code, expression)?.name === 'drizzle' ? given?.[0] : undefined;
+  return (id === 'drizzle' ? findCalls(code, /drizzle-orm\//) : []).filter(({ expression, arguments: args }) => {
+    const client = packageExportOf(code, expression)?.name === 'drizzle' ? args?.[0] : undefined;
     const clients = client === undefined ? [] : [client, ...propertiesOf(code, client, 'client')];
     return clients.some((each) => endsOf(code, each).some(isSingle));
   });
@@ -160,7 +169,7 @@ function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Nod
 function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
   if (id !== 'prisma') return [];
   const opensTransaction = (node: ts.Node): boolean => ts.isCallExpression(node) && methodOf(node) === '$transaction';
-  const own = findInSources(
+  const inProject = findInSources(
     code,
     /\$extends\b|\bdefineExtension\b|\$all(?:Models|Operations)\b/,
     ts.isObjectLiteralExpression,
@@ -170,7 +179,7 @@ function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts
   const packaged = findCalls(code, /yates/).filter(
     ({ expression }) => packageExportOf(code, expression)?.module === '@cerebruminc/yates',
   );
-  return [...own, ...packaged];
+  return [...inProject, ...packaged];
 }
 
 /** Finds calls such as `db.withSchema(…)` that derive a Kysely object, unless a query is chained directly onto them. */
@@ -207,12 +216,12 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
     return ts.isCallExpression(root) && isOnTransaction(root) ? [] : [root];
   });
   const isMadeOnce = (place: ts.Node): boolean =>
-    !isRepeated(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === span.fn));
+    !runsPerElement(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === span.fn));
   const origins: readonly Origin[] = roots.map((root) => originOf(code, root));
   const used = places.filter((place) => origins.some(({ nodes }) => nodes.has(place)));
   const isOneObject = new Set(roots.map((root) => `${fileOf(root)} ${bare(root).getText()}`)).size <= 1;
   const [first] = isOneObject ? used.filter((place) => !isMadeOnce(place)) : used;
-  if (first !== undefined && (queries.length > 1 || kind === 'subscriber' || isRepeated(first)))
+  if (first !== undefined && (queries.length > 1 || kind === 'subscriber' || runsPerElement(first)))
     verdict.refuse(
       'several-data-sources',
       `${describe(first)} makes a second Kysely object, whose queries would run outside the transaction. Call it in each query instead, as in 'db.withSchema(name).insertInto(…)'.`,
@@ -220,7 +229,7 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
   else if (!isOneObject && !origins.every(({ isComplete }) => isComplete))
     verdict.decide({
       id: handlerQuestionId(state, 'kysely-object'),
-      ...kyselyObjectQuestion(describe(places[0] ?? span.fn), listOf(queries)),
+      ...kyselyObjectQuestion(describe(places[0] ?? span.fn), describeClients(queries)),
     });
 }
 
@@ -251,6 +260,6 @@ function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): vo
     );
   verdict.decide({
     id: handlerQuestionId(state, 'request-context'),
-    ...requestContextQuestion({ file: allowing.file, queries: listOf(shared), isJoined: code.isJoined }),
+    ...requestContextQuestion({ file: allowing.file, queries: describeClients(shared), isJoined: code.isJoined }),
   });
 }

@@ -24,7 +24,7 @@ import { indexOf } from '../trace/step-index.js';
  * In `await save(); await charge(); await markPaid(); await publish();` that is `await charge();`.
  * `lookups` are the reads that decide whether the call runs, and `block` the statements that hold them and the call.
  */
-export function findBoundary(
+export function findEarlyCommit(
   state: PlanState,
   step: ExternalStep,
   block: GuardedBlock | undefined,
@@ -49,16 +49,17 @@ export function findBoundary(
   if (flowOf(write, true).isUnawaited) return null;
   if (state.kind === 'subscriber' ? !canCommitInboxBefore(state, statement) : publish === undefined) return null;
   // The commit sends the earlier messages, and a `catch` meant for the call would catch their errors too.
-  const guard = ancestorsOf(place).find(
+  const tryAround = ancestorsOf(place).find(
     (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),
   );
   const sent = publishes.before(step);
-  if (guard !== undefined && sent.some((each) => !isUnder(each, { frame: top.frame, node: guard }))) return null;
+  if (tryAround !== undefined && sent.some((each) => !isUnder(each, { frame: top.frame, node: tryAround })))
+    return null;
   // A write that is still running, or is part of the code's own transaction, cannot be committed here.
-  const isOpen = (each: Step): boolean =>
+  const isUnfinished = (each: Step): boolean =>
     isUnder(each, place) ||
     isUndoneWith(state, each, step) ||
     flowOf(each, true).isUnawaited ||
     (useOf(each.node).isStarted && useOf(each.node).node.end > statement.pos && !sharesLoop(each, step));
-  return followsWrite(state, step, isOpen) ? null : statement;
+  return followsWrite(state, step, isUnfinished) ? null : statement;
 }

@@ -43,7 +43,7 @@ export interface DefaultPlace {
 }
 
 /** The placements that the other rules allow for a call. */
-export interface Freedom {
+export interface AllowedPlaces {
   readonly canStay: boolean;
   readonly canDeferAlone: boolean;
   /** The block that holds the call and the reads that guard it. */
@@ -59,28 +59,28 @@ interface Move {
 }
 
 /** Returns the placement of a call that is safe without asking, or null if the user must decide. */
-export function findDefaultPlace(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
+export function findDefaultPlace(state: PlanState, step: ExternalStep, allowed: AllowedPlaces): DefaultPlace | null {
   if (step.role !== 'other' && step.role !== 'timer') return null;
-  if (freedom.canStay && isInOwnTransaction(state, step))
+  if (allowed.canStay && isInOwnTransaction(state, step))
     return {
       value: 'inside',
       note: `${describe(step.node)} runs inside the code's own transaction today, and stays there.`,
     };
   // A handler's call moves only if the user agrees. An inbox must cover the whole subscriber, so there calls move by default.
-  const moved = state.kind === 'subscriber' ? findDefaultMove(state, step, freedom) : null;
+  const moved = state.kind === 'subscriber' ? findDefaultMove(state, step, allowed) : null;
   if (moved !== null) return moved;
-  if (!freedom.canStay || freedom.guarded !== undefined || !isHarmlessRead(state, step)) return null;
+  if (!allowed.canStay || allowed.guarded !== undefined || !isHarmlessRead(state, step)) return null;
   return {
     value: 'inside',
     note: `${describe(step.node)} only reads, so it stays inside the transaction. The written rows stay locked meanwhile.`,
   };
 }
 
-function findDefaultMove(state: PlanState, step: ExternalStep, freedom: Freedom): DefaultPlace | null {
+function findDefaultMove(state: PlanState, step: ExternalStep, allowed: AllowedPlaces): DefaultPlace | null {
   const alone: Move = { calls: [step], places: [{ frame: step.frame, node: deferredExpression(state, step) }] };
-  const note = freedom.canDeferAlone && freedom.guarded === undefined ? justifyMove(state, alone) : null;
+  const note = allowed.canDeferAlone && allowed.guarded === undefined ? justifyMove(state, alone) : null;
   if (note !== null) return { value: 'after', note };
-  for (const block of state.edits.deferBlock === undefined ? [] : blocksAround(state, step, freedom)) {
+  for (const block of state.edits.deferBlock === undefined ? [] : blocksAround(state, step, allowed)) {
     const {
       frame,
       calls,
@@ -122,13 +122,13 @@ function isInOwnTransaction(state: PlanState, step: ExternalStep): boolean {
 }
 
 /** Yields ever larger blocks around a call: with the uses of its result, its `try` or `if`, then the call that runs its callback. */
-function* blocksAround(state: PlanState, step: ExternalStep, freedom: Freedom): Generator<GuardedBlock> {
-  if (freedom.guarded !== undefined) yield freedom.guarded;
+function* blocksAround(state: PlanState, step: ExternalStep, allowed: AllowedPlaces): Generator<GuardedBlock> {
+  if (allowed.guarded !== undefined) yield allowed.guarded;
   for (const level of levelsOf(step)) {
     const around = ancestorsOf(level).filter((node) => ts.isTryStatement(node) || ts.isIfStatement(node));
     for (const node of [level.node, ...around]) {
       const block = findBlockAround(state, step, { frame: level.frame, node });
-      if (block !== null && freedom.canMove(block)) yield block;
+      if (block !== null && allowed.canMove(block)) yield block;
     }
     if (level.frame.kind === 'call') return;
   }
@@ -138,26 +138,26 @@ function* blocksAround(state: PlanState, step: ExternalStep, freedom: Freedom): 
 function justifyMove(state: PlanState, move: Move): string | null {
   const { code, steps } = state;
   const { calls, places } = move;
-  const holds = (level: Level): boolean => places.some((place) => isUnder(level, place));
+  const isMoved = (level: Level): boolean => places.some((place) => isUnder(level, place));
   const subject = calls.find((call) => !isReadEffect(mainEffectOf(code, call))) ?? calls[0];
   if (subject === undefined) return null;
   const effect = mainEffectOf(code, ...calls);
   const flows = calls.map((call) => flowOf(call, true));
-  const isUnawaited = flows.every(({ detached, lost }) => lost === null && detached.some(holds));
+  const isUnawaited = flows.every(({ detached, lost }) => lost === null && detached.some(isMoved));
   if (!isUnawaited && (isReadEffect(effect) || /^(?:payment|storage|index|event|cache-write)$/.test(effect)))
     return null;
-  if (steps.some((each) => (each.kind === 'query' || each.kind === 'publish') && holds(each))) return null;
+  if (steps.some((each) => (each.kind === 'query' || each.kind === 'publish') && isMoved(each))) return null;
   if (places.some((place) => seesOtherValues(state, place)) || isReadBack(state, calls)) return null;
   if (!calls.every((call) => startsWork(code, call) || !mayChangeData(state, call))) return null;
   const named = describe(subject.node);
   if (isUnawaited)
     return `Nothing waits for ${named}, so it starts after the commit. An error in its arguments is then only logged.`;
-  const caughtBy = flows.map(({ swallowers }) => swallowers.find((each) => holds(each) || isAllSettled(each.node)));
+  const caughtBy = flows.map(({ swallowers }) => swallowers.find((each) => isMoved(each) || isAllSettled(each.node)));
   const isContained = caughtBy.every((each) => each !== undefined);
   if (effect === 'cache-clear') {
     const reads = calls.length > 1 ? ', with the reads that decide it' : '';
-    return isContained || !isHandled(places[0])
-      ? `${named} clears a cache, so it runs after the commit${reads}. ${OVERTAKING}`
+    return isContained || !isErrorCaught(places[0])
+      ? `${named} clears a cache, so it runs after the commit${reads}. ${RELAY_NOTE}`
       : null;
   }
   if (effect === 'notice' && isContained)
@@ -171,18 +171,18 @@ function justifyMove(state: PlanState, move: Move): string | null {
     .queries.after(subject)
     .every((query) => cannotFollow(subject, query));
   return isOnlyLogged && isLast
-    ? `The outcome of ${named} is at most logged, so it runs after the commit. ${OVERTAKING}`
+    ? `The outcome of ${named} is at most logged, so it runs after the commit. ${RELAY_NOTE}`
     : null;
 }
 
-const OVERTAKING = 'The relay does not wait for it.';
+const RELAY_NOTE = 'The relay does not wait for it.';
 
 function isAllSettled(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'allSettled';
 }
 
 /** True if a `catch` or a retry in the span would receive an error thrown at `place`. */
-export function isHandled(place: Level): boolean {
+export function isErrorCaught(place: Level): boolean {
   const catches = (level: Level): boolean =>
     ancestorsOf(level).some((node) =>
       ts.isTryStatement(node)
@@ -284,13 +284,13 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
         calledBy(code, frame.site).length === 0
       )
         return true;
-      const given = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
+      const outerLocals = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
       const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
       const changes = (each: ts.Node): boolean => {
         const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
         if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
         // A variable declared in the loop is fresh in each iteration.
-        return given.some(
+        return outerLocals.some(
           ({ name, declaration }) =>
             name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
         );
@@ -371,8 +371,8 @@ function sharesValue(write: Step, request: Step): boolean {
   const written = common === undefined ? null : nodeIn(write, common.frame);
   if (common === undefined || written === null) return true;
   const statement = statementOf(written)?.statement ?? written;
-  const own = variablesOf(statement);
-  return [...variablesOf(common.node)].some((each) => own.has(each) || isInside(each, statement));
+  const writeVariables = variablesOf(statement);
+  return [...variablesOf(common.node)].some((each) => writeVariables.has(each) || isInside(each, statement));
 }
 
 /** Returns the local variables that a node reads and, transitively, those that their declarations read. */

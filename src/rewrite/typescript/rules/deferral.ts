@@ -36,20 +36,20 @@ export function findLaterWrite(steps: readonly Step[], step: Step): Step | undef
 export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
   const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  const isAnswer =
+  const isReturnedResponse =
     statement === 'returned' &&
     (/^(?:(?:res|response|reply)\.|resolve\()/.test(node.getText()) ||
       (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
-  const pauses = (each: ts.Node): boolean =>
+  const isAwait = (each: ts.Node): boolean =>
     ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
-  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, pauses) === undefined;
+  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, isAwait) === undefined;
   // Deadlock: the commit would wait for the promise that this call settles.
   const settles = levelsOf({ frame, node }).some(
     (level) =>
       level.frame.kind === 'executor' &&
       referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
   );
-  return isPlain && !settles && (statement === 'discarded' || isAnswer || isOutcomeLogged(use.node));
+  return isPlain && !settles && (statement === 'discarded' || isReturnedResponse || isOutcomeLogged(use.node));
 }
 
 /** Returns the identifiers in a node that refer to local variables or parameters, each with its declaration. */
@@ -64,10 +64,10 @@ export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier
 export function readsChangingVariable({ node, frame }: Level): boolean {
   const assigned = assignedNames(frame.fn);
   // `for (let i = …)` gives each iteration its own variable.
-  const isPerRound = (declaration: ts.Node): boolean =>
+  const isPerIteration = (declaration: ts.Node): boolean =>
     ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
   return localsIn(node).some(
-    ({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration) && !isInside(declaration, node),
+    ({ name, declaration }) => assigned.has(name.text) && !isPerIteration(declaration) && !isInside(declaration, node),
   );
 }
 
@@ -89,7 +89,7 @@ export function sharesState({ span }: PlanState, step: ExternalStep): boolean {
 /** True if code does nothing but log, for each element of a list or under a condition. */
 export function onlyLogs(root: ts.Node): boolean {
   const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
-  const acts = (node: ts.Node): boolean =>
+  const hasSideEffect = (node: ts.Node): boolean =>
     ts.isCallExpression(node)
       ? !(/^(?:forEach|filter|some|entries)$/.test(methodOf(node)) && node.arguments.every(isFunctionNode)) &&
         ts.findAncestor(node, isLog) === undefined
@@ -99,7 +99,7 @@ export function onlyLogs(root: ts.Node): boolean {
     !ts.isVariableStatement(root) &&
     !ts.isReturnStatement(root) &&
     !hasExit(root) &&
-    findIn(root, acts) === undefined
+    findIn(root, hasSideEffect) === undefined
   );
 }
 
@@ -120,14 +120,15 @@ function isOutcomeLogged(awaited: ts.Node): boolean {
 export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: ExternalStep): ts.Node {
   const use = useOf(step.node);
   const whole = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
-  let own: ts.Node = step.node;
-  while (ts.isPropertyAccessExpression(own.parent) && isContinuation(own.parent.name.text)) own = own.parent.parent;
+  let callChain: ts.Node = step.node;
+  while (ts.isPropertyAccessExpression(callChain.parent) && isContinuation(callChain.parent.name.text))
+    callChain = callChain.parent.parent;
   // A promise stored in a variable or array starts where it is created, so defer it there.
-  if (!isInside(own, whole) || isOutcomeLogged(use.node)) return own;
+  if (!isInside(callChain, whole) || isOutcomeLogged(use.node)) return callChain;
   const { frame } = step;
   const isOther = (each: Step): boolean =>
-    isUnder(each, { frame, node: whole }) && !isUnder(each, { frame, node: own });
-  return ts.isArrayLiteralExpression(own.parent) && steps.some(isOther) ? own : whole;
+    isUnder(each, { frame, node: whole }) && !isUnder(each, { frame, node: callChain });
+  return ts.isArrayLiteralExpression(callChain.parent) && steps.some(isOther) ? callChain : whole;
 }
 
 /** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, isStatementList } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Decision } from '../../engine/verdict.js';
-import { clearedBy, findFillers, looksLikeCache } from '../trace/memory-caches.js';
+import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calledBy } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
@@ -20,7 +20,7 @@ const actionsBelow = outlineOf(
 
 /** Defers, or asks about, cache evictions after a write. Before the commit, other requests would cache the old row again. */
 export function checkEvictions(state: PlanState): void {
-  checkRemembered(state);
+  checkMemoizedWrites(state);
   for (const [eviction, calls] of findEvictions(state)) {
     // Fillers are the functions that load rows into this cache. Without one, only `looksLikeCache` suggests that it is a cache.
     const fillers = findFillers(state.code, eviction);
@@ -43,7 +43,7 @@ export function findCacheChanges(state: PlanState): readonly Change[] {
   const evictions = [...findEvictions(state)]
     .filter(([node]) => findFillers(state.code, node).length > 0 || looksLikeCache(node))
     .map(([node, calls]) => ({ node, calls }));
-  return [...evictions, ...findRemembered(state).map((node) => ({ node, calls: [] }))];
+  return [...evictions, ...findMemoizedWrites(state).map((node) => ({ node, calls: [] }))];
 }
 
 /** Returns nodes such as `cache.delete(id)` that clear shared state after the first write, each with the calls that lead to it. */
@@ -58,7 +58,7 @@ function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonl
         const functions = calledBy(code, node);
         if (
           functions.length === 0 &&
-          clearedBy(node) !== null &&
+          clearedObjectOf(node) !== null &&
           !(ts.isCallExpression(node) && findChain(code, node) !== null)
         )
           found.set(node, calls);
@@ -78,13 +78,13 @@ function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonl
 /** Returns the eviction's statement, with its `if`, if it can be deferred. Null if, say, a caller also uses that cache. */
 function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Node[]): ts.Statement | null {
   const { parent } = eviction;
-  const [fn, holder] = [enclosingFunction(eviction), clearedBy(eviction)];
+  const [fn, cacheName] = [enclosingFunction(eviction), clearedObjectOf(eviction)];
   if (fn === null || !ts.isExpressionStatement(parent) || state.edits.deferBlock === undefined) return null;
   const outer =
     ts.isBlock(parent.parent) && parent.parent.statements.length === 1 ? parent.parent.parent : parent.parent;
   const statement = ts.isIfStatement(outer) && outer.elseStatement === undefined ? outer : parent;
-  const mentions = (node: ts.Node): boolean => node.getText() === holder && !isInside(node, statement);
-  const looks = (node: ts.Node): boolean =>
+  const mentions = (node: ts.Node): boolean => node.getText() === cacheName && !isInside(node, statement);
+  const usesSameCache = (node: ts.Node): boolean =>
     mentions(node) ||
     (!calls.includes(node) && calledBy(state.code, node).some((each) => findIn(each, mentions) !== undefined));
   const isOtherWork = (node: ts.Node): boolean =>
@@ -93,7 +93,7 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
     state.steps.some((step) => step.node === node);
   const place: Level = { frame: { parent: null, site: null, kind: 'root', fn }, node: statement };
   const isSeenElsewhere = [eviction, ...calls].some(
-    (each) => findIn(enclosingFunction(each) ?? each, looks) !== undefined,
+    (each) => findIn(enclosingFunction(each) ?? each, usesSameCache) !== undefined,
   );
   const isPlain = isStatementList(statement.parent) && findIn(statement, isOtherWork) === undefined;
   return isPlain && !isSeenElsewhere && !seesOtherValues(state, place) && !readsChangingVariable(place)
@@ -102,14 +102,14 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
 }
 
 /** Asks about `if (!ids[name]) ids[name] = await insert(name)`, where the cache entry survives a rollback of its row. */
-function checkRemembered(state: PlanState): void {
-  const [entry] = findRemembered(state);
+function checkMemoizedWrites(state: PlanState): void {
+  const [entry] = findMemoizedWrites(state);
   if (entry === undefined) return;
   state.verdict.decide({ id: handlerQuestionId(state, 'cache'), ...cacheEntryQuestion(describe(entry)) });
 }
 
 /** Returns assignments that may memoize a write's result in a field or module variable, such as `this.id ??= await insert()`. */
-function findRemembered(state: PlanState): readonly ts.Node[] {
+function findMemoizedWrites(state: PlanState): readonly ts.Node[] {
   const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
     if (node.end < write.end) return false;
     const target = node.left.getText();

@@ -37,12 +37,12 @@ export function findExpectation(
   const module = moduleOf(code, publish);
   if (!READERS.some(([modules]) => modules.test(module))) return null;
   const mayBeChild = module === 'bullmq' && (methodOf(publish) === 'addBulk' || publish.arguments.length > 2);
-  const asChild = `${describe(publish)} adds a child job. It would reach the queue only later, and its parent would go on without it. Keep this publish direct.`;
-  if (mayBeChild && sites.some((site) => namesParent(code, site))) return asChild;
+  const childJobReason = `${describe(publish)} adds a child job. It would reach the queue only later, and its parent would go on without it. Keep this publish direct.`;
+  if (mayBeChild && sites.some((site) => hasParentOption(code, site))) return childJobReason;
   for (const call of withCallers(code, sites).flatMap((site) => readingCallsAfter(code, site)))
     for (const reader of readersOf(code, call)) {
       const readsChildren = READS_CHILDREN.test(methodOf(reader));
-      if (readsChildren && mayBeChild) return asChild;
+      if (readsChildren && mayBeChild) return childJobReason;
       if (!readsChildren && isEarly(call) && moduleOf(code, reader) === module && !isOtherQueue(code, publish, reader))
         return `${describe(reader)} looks into the broker after ${describe(publish)}, whose message would not be there yet. Move that call before the publish, or into the subscriber.`;
     }
@@ -55,7 +55,7 @@ function moduleOf(code: Code, call: ts.Node): string {
 }
 
 /** Whether the arguments of a call hold BullMQ's option `parent: { id, queue }`. */
-const namesParent = oncePerView((code, site: ts.Node): boolean => {
+const hasParentOption = oncePerView((code, site: ts.Node): boolean => {
   const seen = new Set<ts.Node>();
   const visit = (node: ts.Node): boolean => {
     if (seen.has(node)) return false;
@@ -126,11 +126,11 @@ const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly t
 /** True if two calls are on queues with different literal names, as in `new Queue('mail')` and `new Queue('sms')`. */
 function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
   const [one, other] = calls.map(({ expression }) => {
-    const written = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
+    const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
     const client =
-      ts.isCallExpression(written) && code.generatedName(written) !== null ? written.arguments.at(-1) : written;
-    const [made] = endsOf(code, client ?? written);
-    const name = made !== undefined && ts.isNewExpression(made) ? made.arguments?.[0] : undefined;
+      ts.isCallExpression(receiver) && code.generatedName(receiver) !== null ? receiver.arguments.at(-1) : receiver;
+    const [creation] = endsOf(code, client ?? receiver);
+    const name = creation !== undefined && ts.isNewExpression(creation) ? creation.arguments?.[0] : undefined;
     return name !== undefined && ts.isStringLiteralLike(name) ? name.text : null;
   });
   return one !== null && other !== null && one !== other;

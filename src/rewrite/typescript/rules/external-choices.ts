@@ -6,7 +6,7 @@ import { useOf } from '../trace/uses.js';
 import { identifiersIn } from '../../../editing/scope.js';
 import { cannotFollow } from '../trace/branches.js';
 import { indexOf } from '../trace/step-index.js';
-import { isHandled, seesOtherValues } from './default-places.js';
+import { isErrorCaught, seesOtherValues } from './default-places.js';
 import { usesCache } from '../trace/lookups.js';
 import type { PlanState } from './plan-state.js';
 import { describe, type ExternalStep, type Step } from '../trace/trace.js';
@@ -17,7 +17,7 @@ import { AFTER_COMMIT, INSIDE } from '../../engine/questions/calls.js';
 
 /** Builds the choice "inside the transaction". `losesEvent`: a caught failure skips the publish. `isNewWait`: it is not awaited today. */
 export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
-  const last = code.isJoined
+  const poolWarning = code.isJoined
     ? 'If it takes more than a minute, the scope commits early.'
     : 'If it queries the database, enough calls at once wait for ever for a second connection.';
   const caught = losesEvent
@@ -27,36 +27,37 @@ export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent
   const cache = usesCache(code, step)
     ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
     : '';
-  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${last}` };
+  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${poolWarning}` };
 }
 
 /** Builds the choice "after the commit". It warns about object arguments, since the call may mutate them unseen. */
 export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   const { node, frame } = step;
-  const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
+  const argumentNames = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
   const shared = identifiersIn(frame.fn).find(
-    ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
+    ({ text, pos, parent }) => pos >= node.end && argumentNames.includes(text) && ts.isPropertyAccessExpression(parent),
   );
-  const late =
+  const argumentWarning =
     shared === undefined
       ? ''
       : ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
   const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
   const order = isOvertaken ? ' Its function no longer waits for it, so a later send can overtake it.' : '';
-  return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + late + order + describeDifferences(state, step, late !== '') };
+  return {
+    ...AFTER_COMMIT,
+    text: AFTER_COMMIT.text + argumentWarning + order + describeDifferences(state, step, argumentWarning !== ''),
+  };
 }
 
-/** Describes how behaviour changes if a call is deferred. `hasNamedArgument`: the text already warns about one of its arguments. */
-function describeDifferences(state: PlanState, step: ExternalStep, hasNamedArgument: boolean): string {
+/** Describes how behaviour changes if a call is deferred. `hasWarned`: the text already warns about one of its arguments. */
+function describeDifferences(state: PlanState, step: ExternalStep, hasWarned: boolean): string {
   const { externals, publishes } = indexOf(state.steps);
   const follows = (other: Step): boolean => !cannotFollow(step, other);
   const overtaking = externals.after(step).find(follows);
-  const stopsSends = !flowOf(step, true).isUnawaited && !isHandled(step) && publishes.after(step).some(follows);
+  const stopsSends = !flowOf(step, true).isUnawaited && !isErrorCaught(step) && publishes.after(step).some(follows);
   return [
-    !hasNamedArgument && seesOtherValues(state, step)
-      ? ' It reads its arguments only then, and they may have changed.'
-      : '',
-    isHandled(step) ? " The 'catch' around it no longer gets its error." : '',
+    !hasWarned && seesOtherValues(state, step) ? ' It reads its arguments only then, and they may have changed.' : '',
+    isErrorCaught(step) ? " The 'catch' around it no longer gets its error." : '',
     overtaking === undefined ? '' : ` ${describe(overtaking.node)} runs before it, unless that moves too.`,
     stopsSends ? ' If it fails, the messages after it are still sent.' : '',
   ].join('');
@@ -97,21 +98,21 @@ export function describeEffect({ code }: PlanState, calls: readonly ExternalStep
   return EFFECTS[mainEffectOf(code, ...calls)];
 }
 
-/** Returns the recommended choice, if there are several. `isRecorded`: a later write runs only if the calls succeed. */
+/** Returns the recommended choice, if there are several. `hasLaterWrite`: a later write runs only if the calls succeed. */
 export function recommend(
   { code }: PlanState,
   calls: readonly ExternalStep[],
   choices: readonly Choice[],
-  isRecorded: boolean,
+  hasLaterWrite: boolean,
 ): Pick<Question, 'recommended'> {
   const effect = mainEffectOf(code, ...calls);
   const isNeededFirst = effect === 'storage' || effect === 'index' || effect === 'cache-write';
   const inside = isNeededFirst
     ? 'A subscriber may need what it stores, and the event is sent only if that has succeeded.'
-    : `The ${isRecorded ? 'later write commits' : 'event is sent'} only if it has succeeded, as today.${effect === 'payment' ? ' Give it an idempotency key.' : ''}`;
+    : `The ${hasLaterWrite ? 'later write commits' : 'event is sent'} only if it has succeeded, as today.${effect === 'payment' ? ' Give it an idempotency key.' : ''}`;
   const ranked = [
     { value: 'commit-before', reason: 'It keeps the order of today, and the call holds no locks.' },
-    ...(isNeededFirst || isRecorded || effect === 'payment' ? [{ value: 'inside', reason: inside }] : []),
+    ...(isNeededFirst || hasLaterWrite || effect === 'payment' ? [{ value: 'inside', reason: inside }] : []),
     {
       value: 'after',
       reason: 'It finds the write committed, as today. That is right unless a subscriber needs its effect.',

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { backgroundCalls } from '../trace/background.js';
 import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
 import { placeBackgroundWork } from './background-work.js';
-import { findBoundary } from './commit-boundary.js';
+import { findEarlyCommit } from './commit-boundary.js';
 import { COMMIT_BEFORE_RECORD } from '../../engine/questions/subscribers.js';
 import { checkExpectations, checkPolling, findPublishBefore } from './after-publish.js';
 import { findDefaultPlace } from './default-places.js';
@@ -121,17 +121,17 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       mark === undefined &&
       block?.calls.some(({ role }) => role === 'background') !== true &&
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
-    const boundary = mustDefer ? null : findBoundary(state, step, block, lookups);
-    const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
+    const boundary = mustDefer ? null : findEarlyCommit(state, step, block, lookups);
+    const laterWrite = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     // The choices, in order of preference. Deferring comes last if a later write depends on the call's success.
     const [first, ...rest] = [
-      ...(canDefer && dependent === undefined ? [afterChoice(state, step)] : []),
+      ...(canDefer && laterWrite === undefined ? [afterChoice(state, step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST]),
-      ...(canDefer && dependent !== undefined ? [afterWriteChoice(state, step, dependent)] : []),
+      ...(canDefer && laterWrite !== undefined ? [afterWriteChoice(state, step, laterWrite)] : []),
     ];
     if (first === undefined) {
-      verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
+      verdict.refuse('external-await', mark === undefined ? unplaceableMessage(step) : markMessage(mark));
       continue;
     }
     const choices = [first, ...rest] as const;
@@ -146,8 +146,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
           verdict.answerTo(callQuestionId(state, 'external', call.node, choices)) === undefined &&
           (guards.lookups.get(call) ?? []).every((read) => statements.some((node) => isUnder(read, { frame, node }))),
       );
-    const isOpen = verdict.answerTo(id) === undefined && mark === undefined && !mustDefer;
-    const usual = isOpen ? findDefaultPlace(state, step, { canStay, canDeferAlone, guarded: block, canMove }) : null;
+    const canUseDefault = verdict.answerTo(id) === undefined && mark === undefined && !mustDefer;
+    const defaultPlace = canUseDefault
+      ? findDefaultPlace(state, step, { canStay, canDeferAlone, guarded: block, canMove })
+      : null;
     const question = {
       id,
       text: externalText({
@@ -160,10 +162,13 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
         place: PLACES[first.value] ?? '',
       }),
       choices,
-      ...recommend(state, block?.calls ?? [step], choices, dependent !== undefined),
+      ...recommend(state, block?.calls ?? [step], choices, laterWrite !== undefined),
     };
-    const answer = usual === null ? verdict.decide(question) : verdict.assume(question, usual.value, usual.note);
-    const moved = usual?.block ?? block;
+    const answer =
+      defaultPlace === null
+        ? verdict.decide(question)
+        : verdict.assume(question, defaultPlace.value, defaultPlace.note);
+    const moved = defaultPlace?.block ?? block;
     for (const call of moved?.calls ?? [step]) placed.add(call);
     if (answer === 'after' && moved !== undefined)
       state.edits.deferBlock?.(moved.statements, modeOf(flowOfBlock(moved)));
@@ -172,7 +177,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   }
 }
 
-function misfitMessage({ node, role }: ExternalStep): string {
+function unplaceableMessage({ node, role }: ExternalStep): string {
   return role === 'loader'
     ? `${describe(node)} queries through a loader, on another connection. It would miss the transaction's writes, and enough calls at once would wait for ever for that connection. Run the query directly.`
     : `${describe(node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`;

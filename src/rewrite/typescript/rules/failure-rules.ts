@@ -34,12 +34,12 @@ export function keepChoice({ kind }: PlanState): Choice {
 
 /** Returns a write or publish that must survive an error, as in `catch (e) { await markFailed(); throw e; }`, if the scope can keep it. */
 export function findFailureRecord(state: PlanState): Step | undefined {
-  const isKept = (step: Step): boolean => (isPublish(step) ? !isLeftAlone(state, step) : isWrite(step));
+  const isKept = (step: Step): boolean => (isPublish(step) ? !needsNoCapture(state, step) : isWrite(step));
   return canCommitSoFar(state) ? state.steps.find((step) => isKept(step) && precedesError(step)) : undefined;
 }
 
 /** True if an inbox need not capture a publish before a `throw`: a redelivery repeats it, and no earlier write is kept. */
-export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
+export function needsNoCapture(state: PlanState, step: PublishStep): boolean {
   if (state.kind !== 'subscriber' || step.isCaptured || !isBeforeThrow(step)) return false;
   const uses = state.steps.filter((other) => isPublish(other) && other.call === step.call);
   if (!uses.every(isBeforeThrow) || flowOf(step, false).swallowers.length > 0) return false;
@@ -50,23 +50,25 @@ export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
 export function checkThrows(state: PlanState): boolean {
   const { steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
-  const record = findFailureRecord(state);
+  const failureRecord = findFailureRecord(state);
   const keep = keepChoice(state);
   const isBeforePublish = (step: Step): boolean =>
     publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
-  const throwing = steps.find((step) => undoesWrite(state, step) && (record === undefined || isBeforePublish(step)));
+  const throwing = steps.find(
+    (step) => undoesWrite(state, step) && (failureRecord === undefined || isBeforePublish(step)),
+  );
   if (throwing === undefined) {
-    if (record !== undefined)
+    if (failureRecord !== undefined)
       verdict.notes.add(
-        `${describe(record.node)} has to outlast an error, so the scope has 'keep: true'. ${keep.text}`,
+        `${describe(failureRecord.node)} has to outlast an error, so the scope has 'keep: true'. ${keep.text}`,
       );
-    return record !== undefined;
+    return failureRecord !== undefined;
   }
-  const [first = keep, ...rest] = [...(record === undefined ? [ROLL_BACK] : []), ...(canKeep ? [keep] : [])];
+  const [first = keep, ...rest] = [...(failureRecord === undefined ? [ROLL_BACK] : []), ...(canKeep ? [keep] : [])];
   const question =
-    record === undefined
+    failureRecord === undefined
       ? 'May it roll that write back?'
-      : `A rollback would also undo ${describe(record.node)}. May the write stay without its event?`;
+      : `A rollback would also undo ${describe(failureRecord.node)}. May the write stay without its event?`;
   const decision = {
     id: handlerQuestionId(state, 'throw'),
     text: throwText(describe(throwing.node), question),
@@ -74,21 +76,21 @@ export function checkThrows(state: PlanState): boolean {
   } as const;
   if (!canKeep) return verdict.decide(decision) === 'keep';
   const again = state.kind === 'subscriber' ? ' A redelivery repeats it.' : '';
-  const stricter = record === undefined ? " 'roll-back' is the stricter choice." : '';
+  const stricter = failureRecord === undefined ? " 'roll-back' is the stricter choice." : '';
   const note = `${describe(throwing.node)} can follow a write. As today, that write then stays without its event ('keep: true').${again}${stricter}`;
   return verdict.assume(decision, 'keep', note) === 'keep';
 }
 
 /** True if a step runs while an error may propagate: in a `finally`, in a `catch` that may rethrow, or as a publish before a `throw`. */
 function precedesError(step: Step): boolean {
-  const throwsOn = (node: ts.Node): boolean =>
+  const rethrows = (node: ts.Node): boolean =>
     findIn(node, (each) => ts.isThrowStatement(each) || isRejection(each)) !== undefined;
   return levelsOf(step).some(
     (level) =>
       (isPublish(step) && isBeforeThrow(level)) ||
       level.frame.kind === 'catch' ||
       ancestorsOf(level).some((node) =>
-        ts.isCatchClause(node) ? throwsOn(node) : ts.isTryStatement(node.parent) && node.parent.finallyBlock === node,
+        ts.isCatchClause(node) ? rethrows(node) : ts.isTryStatement(node.parent) && node.parent.finallyBlock === node,
       ),
   );
 }
@@ -114,7 +116,7 @@ function undoesWrite(state: PlanState, step: Step): boolean {
   );
 }
 
-const COUNT = String.raw`(?:rowCount|affected(?:Rows)?|count|(?:matched|modified|deleted)Count|num(?:Updated|Deleted)Rows)`;
+const ROW_COUNT_FIELD = String.raw`(?:rowCount|affected(?:Rows)?|count|(?:matched|modified|deleted)Count|num(?:Updated|Deleted)Rows)`;
 
 /** True if a `throw` runs only when the write changed no row, as in `const r = await update(…); if (r.rowCount === 0) throw …`. */
 function changedNoRow(write: Step, step: Step): boolean {
@@ -133,7 +135,7 @@ function changedNoRow(write: Step, step: Step): boolean {
   // The condition may also test the whole result: `if (!updated)`, after `const updated =` or `const [updated] =`.
   const isWhole =
     ts.isIdentifier(result.name) || (ts.isArrayBindingPattern(result.name) && result.name.elements.length === 1);
-  if (new RegExp(`^${COUNT}$`).test(path.join('.') || name))
+  if (new RegExp(`^${ROW_COUNT_FIELD}$`).test(path.join('.') || name))
     return !/returning|\.update\(\{\s*where|AndUpdate/i.test(query) || /rowCount|affected/.test(compared);
   return isWhole && path.length === 0;
 }

@@ -66,23 +66,23 @@ export function findGuards(state: PlanState, deferred: ReadonlySet<Step>): Guard
 
 /** Returns the smallest deferrable block that holds a call and its guarding reads, or null if it would hold other work too. */
 function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lookups']): GuardedBlock | null {
-  const own = lookups.get(step) ?? [];
-  const frame = own.at(-1)?.frame ?? step.frame;
+  const guardReads = lookups.get(step) ?? [];
+  const frame = guardReads.at(-1)?.frame ?? step.frame;
   const statements = growBlock(
     frame,
-    [step, ...own].flatMap((each) => nodeIn(each, frame) ?? []),
+    [step, ...guardReads].flatMap((each) => nodeIn(each, frame) ?? []),
   );
   if (statements === null || isInFailurePath({ frame, node: statements[0] })) return null;
   const isInBlock = (each: Level): boolean => statements.some((node) => isUnder(each, { frame, node }));
   const inner = steps.filter((each) => each.kind !== 'await' && isInBlock(each));
   const calls = inner.filter((each) => each.kind === 'external');
   const reads = calls.flatMap((each) => lookups.get(each) ?? []);
-  const decided = calls.filter((each) => !reads.some((read) => isUnder(each, read)));
-  const [subject] = decided;
+  const guardedCalls = calls.filter((each) => !reads.some((read) => isUnder(each, read)));
+  const [subject] = guardedCalls;
   // Any other call between the read and its use needs a question of its own.
-  const isClosed =
-    inner.length === calls.length && reads.every(isInBlock) && decided.every((each) => lookups.has(each));
-  const block = subject === undefined || !isClosed ? null : { frame, statements, subject, calls };
+  const isSelfContained =
+    inner.length === calls.length && reads.every(isInBlock) && guardedCalls.every((each) => lookups.has(each));
+  const block = subject === undefined || !isSelfContained ? null : { frame, statements, subject, calls };
   return block === null || sharesVariables(block) ? null : block;
 }
 
@@ -134,8 +134,8 @@ function growBlock(frame: Frame, nodes: readonly ts.Node[]): Statements | null {
 
 /** Whether a block changes what the code around it can see, or reads a variable that may have changed by the commit. */
 function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
-  const isOwn = (node: ts.Node | null): boolean => node !== null && statements.some((each) => isInside(node, each));
-  const isLocal = (node: ts.Node): boolean => ts.isIdentifier(node) && isOwn(findVariable(node, node.text));
+  const isInBlock = (node: ts.Node | null): boolean => node !== null && statements.some((each) => isInside(node, each));
+  const isLocal = (node: ts.Node): boolean => ts.isIdentifier(node) && isInBlock(findVariable(node, node.text));
   const isShared = (node: ts.Node): boolean => {
     if (ts.isVariableDeclarationList(node)) return !/^(?:let|const)\b/.test(node.getText());
     const target = assignedBy(node);
@@ -149,12 +149,12 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
     !calls.some((each) => isInside(each.node, call) || isUnder(each, { frame, node: call }));
   const isChanging = (name: ts.Identifier): boolean => {
     const variable = findVariable(name, name.text);
-    const owner = variable === null || isOwn(variable) ? null : enclosingFunction(variable);
-    const isPerRound =
+    const owner = variable === null || isInBlock(variable) ? null : enclosingFunction(variable);
+    const isPerIteration =
       variable !== null &&
       ts.isForStatement(variable.parent.parent) &&
       (variable.parent.flags & ts.NodeFlags.Let) !== 0;
-    return owner !== null && !isPerRound && assignedNames(owner).has(name.text);
+    return owner !== null && !isPerIteration && assignedNames(owner).has(name.text);
   };
   return statements.some(
     (each) =>

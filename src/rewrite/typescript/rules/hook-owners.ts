@@ -17,7 +17,7 @@ const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] =
 /** Marks a write that also changes related models, as in `Order.create(values, { include: [Item] })`. */
 const NESTED = /\binclude\b|[rR]elatedQuery/;
 /** Sequelize's association methods, such as `user.addRole(…)`, which the scan treats as reads. */
-const OF_ASSOCIATION = /\.\$?(?:set|add|remove|create)\w*\(/;
+const ASSOCIATION_WRITE = /\.\$?(?:set|add|remove|create)\w*\(/;
 
 /** Returns the hooks that the writes may trigger. Filters only for Sequelize and Objection (`knex`), whose plain writes concern one model. */
 export function narrowHooks(
@@ -26,13 +26,15 @@ export function narrowHooks(
   namesOf: (hook: FunctionNode) => readonly string[],
 ): readonly FunctionNode[] {
   const writes = findings.flatMap((finding) => finding.writes);
-  const isKnown = steps.filter(isWrite).every(({ node }) => writes.some(({ span }) => isWithin(span, rangeOf(node))));
+  const areWritesKnown = steps
+    .filter(isWrite)
+    .every(({ node }) => writes.some(({ span }) => isWithin(span, rangeOf(node))));
   const isNested = steps
     .filter(isQuery)
-    .some((step) => (step.action === 'write' ? NESTED : OF_ASSOCIATION).test(step.node.getText()));
-  const isServed = /^(?:sequelize|knex)$/.test(code.context.service.orm ?? '');
-  if (hooks.length === 0 || writes.length === 0 || !isServed || !isKnown || isNested) return hooks;
-  const own = hooks.filter((hook) =>
+    .some((step) => (step.action === 'write' ? NESTED : ASSOCIATION_WRITE).test(step.node.getText()));
+  const isSupportedOrm = /^(?:sequelize|knex)$/.test(code.context.service.orm ?? '');
+  if (hooks.length === 0 || writes.length === 0 || !isSupportedOrm || !areWritesKnown || isNested) return hooks;
+  const triggered = hooks.filter((hook) =>
     writes.some(({ operation, target }) => {
       const [, others] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
       if (others === undefined) return true;
@@ -42,10 +44,10 @@ export function narrowHooks(
     }),
   );
   // A hook that writes may trigger any other hook.
-  const writesMore = own.some((hook) =>
+  const writesMore = triggered.some((hook) =>
     code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
   );
-  return writesMore ? hooks : own;
+  return writesMore ? hooks : triggered;
 }
 
 /** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */

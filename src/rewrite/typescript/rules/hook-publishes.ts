@@ -17,7 +17,8 @@ import { PUBLISH_AFTER_COMMIT, hookPublishText } from '../../engine/questions/ca
 const CHANGE_TRACKING =
   /\b(?:changed|previous|_previousDataValues|isNewRecord|isModified|modifiedPaths|isNew|changeSet|databaseEntity)\b/;
 /** Names that may hold the write's transaction, which has ended by the time a deferred query runs. */
-const HANDLES = /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
+const TRANSACTION_NAMES =
+  /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
 
 /** Defers the publishing calls of a hook. Returns false, without an edit, if one of them cannot wait. */
 export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: readonly ts.Node[]): boolean {
@@ -27,7 +28,7 @@ export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: 
     const isHook = callees.length > 0 && callees.every((fn) => hooks.includes(fn));
     return methodOf(call) !== 'afterCommit' && !isHook;
   });
-  if (!calls.every((call) => canWait(state, hook, call))) return false;
+  if (!calls.every((call) => canDeferInHook(state, hook, call))) return false;
   for (const call of calls) {
     const id = questionId(
       'hook-publish',
@@ -60,15 +61,15 @@ function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.C
 }
 
 /** True if a hook's call can be deferred: its result is unused, and nothing that it reads changes or ends before the commit. */
-export function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
+export function canDeferInHook({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
   const use = useOf(call);
   const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  const pauses = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;
+  const hasAwait = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;
   const names = referencedNames(call);
   const isChanged = [...assignedNames(hook)].some((name) => names.has(name));
   // Deadlock: the write waits for the hook's `next`, and the commit waits for the write.
-  const continues = ['next', 'done', 'query'].some((name) => names.has(name));
-  if ((end !== 'discarded' && end !== 'returned') || pauses || isChanged || continues) return false;
+  const usesContinuation = ['next', 'done', 'query'].some((name) => names.has(name));
+  if ((end !== 'discarded' && end !== 'returned') || hasAwait || isChanged || usesContinuation) return false;
   // The hook already defers this same call when it runs in a caller's transaction.
   if (hook.getText().includes(`.afterCommit(${call.expression.getText()})`)) return true;
   const callees = calledBy(code, call);
@@ -80,6 +81,6 @@ export function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallEx
   return (
     !isOfRemoval &&
     ![call, ...callees].some((node) => CHANGE_TRACKING.test(node.getText())) &&
-    !(queries && [call, ...closures].some((node) => HANDLES.test(node.getText())))
+    !(queries && [call, ...closures].some((node) => TRANSACTION_NAMES.test(node.getText())))
   );
 }

@@ -27,7 +27,7 @@ import { isCallOnLocalValue, mainEffectOf, startsWork } from '../trace/outside-e
 import { useOf } from '../trace/uses.js';
 import { seesOtherValues } from './default-places.js';
 import { modeOf } from './deferral.js';
-import { canWait, deferHookPublishes } from './hook-publishes.js';
+import { canDeferInHook, deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { hookQuestion } from '../../engine/questions/calls.js';
@@ -65,13 +65,13 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
   for (const hook of hooks) {
     const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
-    const isInTheWay = code.context.analysis
+    const isUnsafe = code.context.analysis
       .callsIn(rangeOf(hook))
       .some(
         ({ span, effects: { read, write, publish } }) =>
           isWithin(span, rangeOf(hook)) && (publish || ((read || write) && !joins)),
       );
-    if (isInTheWay && !(code.isJoined && deferHookPublishes(state, hook, hooks)))
+    if (isUnsafe && !(code.isJoined && deferHookPublishes(state, hook, hooks)))
       verdict.refuse(
         'hook',
         `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
@@ -101,10 +101,11 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const { code, steps } = state;
   const [first] = writes;
   if (first === undefined) return [];
-  const isAlone = writes.length === 1 && !sharesLoop(first, first);
-  const isHeld = first.orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(first.node.getText());
+  const isSingleWrite = writes.length === 1 && !sharesLoop(first, first);
+  const hasOrmTransaction =
+    first.orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(first.node.getText());
   const followsCommit = (hook: FunctionNode): boolean =>
-    !isAlone || (!isHeld && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
+    !isSingleWrite || (!hasOrmTransaction && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
   const effects = narrowHooks(state, findHooks(state, first.orm), hookNames)
     .filter(followsCommit)
     .flatMap((hook) => stepsOf(code, hook))
@@ -130,9 +131,9 @@ function isPlacedByDefault(state: PlanState, hook: FunctionNode, step: ExternalS
   if (effect === 'read' || effect === 'cache-read') return true;
   const isReadBack = usesCache(code, step) && steps.some((each) => each.kind === 'external' && usesCache(code, each));
   const isSafe = (flow.isUnawaited && startsWork(code, step)) || effect === 'cache-clear';
-  const isDecided = findLookups(code, stepsOf(code, hook), step).length > 0;
-  if (!isSafe || isReadBack || isDecided || frame.parent !== null || !ts.isCallExpression(node)) return false;
-  if (useOf(node).isStarted || !canWait(state, hook, node) || seesOtherValues(state, step)) return false;
+  const isGuarded = findLookups(code, stepsOf(code, hook), step).length > 0;
+  if (!isSafe || isReadBack || isGuarded || frame.parent !== null || !ts.isCallExpression(node)) return false;
+  if (useOf(node).isStarted || !canDeferInHook(state, hook, node) || seesOtherValues(state, step)) return false;
   verdict.assume(
     question,
     'after',

@@ -33,7 +33,7 @@ export function hasNestHeaders(project: Project): boolean {
 }
 
 /** True if a rewritten handler's message may carry its id only outside the body, such as in a header. */
-export function mayHaveIdOnlyBeside(project: Project, finding: Finding): boolean {
+export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boolean {
   const { publish, stage } = finding;
   if (stage === 'legacy' || !isInQuietScope(project, finding)) return false;
   return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);

@@ -12,16 +12,16 @@ import type { PlanState } from './plan-state.js';
  */
 export function canCommitInboxBefore(state: PlanState, statement: ts.Node): boolean {
   const { steps, span } = state;
-  if (!isSameForCopy(state, statement)) return false;
+  if (!duplicateRunsRest(state, statement)) return false;
   const calls = steps.filter((step) => step.kind === 'external');
   if (calls.some(({ role }) => role === 'answer')) return false;
   const isInSpan = (node: ts.Node): boolean => span.statements.some((each) => isInside(node, each));
-  const guard = ts.findAncestor(
+  const tryAround = ts.findAncestor(
     statement,
     (node): node is ts.TryStatement => ts.isTryStatement(node) && isInside(statement, node.tryBlock) && isInSpan(node),
   );
-  if (guard === undefined) return true;
-  const isLater = (step: Step): boolean => (levelsOf(step).at(-1) ?? step).node.pos >= guard.tryBlock.end;
+  if (tryAround === undefined) return true;
+  const isLater = (step: Step): boolean => (levelsOf(step).at(-1) ?? step).node.pos >= tryAround.tryBlock.end;
   return !calls.some(isLater);
 }
 
@@ -29,7 +29,7 @@ export function canCommitInboxBefore(state: PlanState, statement: ts.Node): bool
  * True if a duplicate delivery would also run the code from `statement` on. If it saw the committed part, as in `if (!claimed) return`,
  * and exited or branched, it would record the message as handled, and the first delivery would then stop as the duplicate.
  */
-function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean {
+function duplicateRunsRest({ steps, span }: PlanState, statement: ts.Node): boolean {
   const earlier: ts.Node[] = span.statements.filter(({ end }) => end <= statement.pos);
   for (let node = statement; !span.statements.includes(node); node = node.parent) {
     const { parent } = node;
@@ -42,15 +42,15 @@ function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean 
   }
   const queries = steps.filter(isQuery).map((step) => (levelsOf(step).at(-1) ?? step).node);
   // The variables that depend on the result of an earlier query.
-  const found = new Set<string>();
-  const readsFound = (node: ts.Node): boolean => [...referencedNames(node)].some((name) => found.has(name));
+  const queryResults = new Set<string>();
+  const readsResult = (node: ts.Node): boolean => [...referencedNames(node)].some((name) => queryResults.has(name));
   for (const each of earlier.toSorted((one, other) => one.pos - other.pos).filter(ts.isStatement))
-    if (queries.some((query) => isInside(query, each)) || readsFound(each))
-      for (const name of [...declaredNames(each), ...assignedNames(each)]) found.add(name);
-  const branchesOnFound = (node: ts.Node): boolean => {
+    if (queries.some((query) => isInside(query, each)) || readsResult(each))
+      for (const name of [...declaredNames(each), ...assignedNames(each)]) queryResults.add(name);
+  const branchesOnResult = (node: ts.Node): boolean => {
     const isBranch = ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isForOfStatement(node);
     const condition = isBranch ? node.expression : ts.isConditionalExpression(node) ? node.condition : null;
-    return condition !== null && node.pos >= statement.pos && readsFound(condition);
+    return condition !== null && node.pos >= statement.pos && readsResult(condition);
   };
-  return !earlier.some(hasExit) && span.statements.every((each) => findIn(each, branchesOnFound) === undefined);
+  return !earlier.some(hasExit) && span.statements.every((each) => findIn(each, branchesOnResult) === undefined);
 }

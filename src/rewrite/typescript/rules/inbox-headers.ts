@@ -33,16 +33,16 @@ export function findHeaderObstacle(
   if (subscriber.via !== undefined && !passesClientMessage(project, subscriber.via)) return 'wrapper';
   if (service === null) return null;
   // Earlier run times read headers already, but not a job's options.
-  const needsLevel = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
-  if (needsLevel && !supports(workspace, service, 'quietScope')) return 'older-inbox';
+  const needsNewRuntime = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
+  if (needsNewRuntime && !supports(workspace, service, 'quietScope')) return 'older-inbox';
   return lacksAttributes(project, service, subscriber) ? 'no-attributes' : null;
 }
 
 /** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
 export function lacksAttributes(project: Project, { root }: ServiceConfig, { bus }: Subscriber): boolean {
-  const asks = (file: string): boolean =>
+  const requestsAttributes = (file: string): boolean =>
     !isTestFile(file) && /essageAttributeNames\s*:\s*\[[^\]]*['"](?:All|\.?\*|eventId)['"]/.test(textOf(project, file));
-  return bus === 'aws-sqs' && !project.filesMentioning('essageAttributeNames', root).some(asks);
+  return bus === 'aws-sqs' && !project.filesMentioning('essageAttributeNames', root).some(requestsAttributes);
 }
 
 function textOf(project: Project, file: string): string {

@@ -44,11 +44,11 @@ export function releasesLock(call: ts.CallExpression): boolean {
   if (receiver !== null && CONNECTION.test(receiver.getText())) return false;
   if (/^_?(?:release|unlock|unLock)$/.test(method) && call.arguments.length === 0) return true;
   if (receiver === null) return call.arguments.length === 0 && ts.isIdentifier(callee) && isReleaseCallback(callee);
-  const opening = openingOf(call, receiver);
+  const opening = findAcquireCall(call, receiver);
   if (opening === null) return false;
   return (
     (RELEASE.test(method) && ACQUIRE.test(methodOf(opening))) ||
-    (isInFinally(call) && !CLOSE.test(method) && !isRemote(opening, call))
+    (isInFinally(call) && !CLOSE.test(method) && !hasOtherKey(opening, call))
   );
 }
 
@@ -60,7 +60,7 @@ export const isAcquiredInSameFunction = oncePerObject((release: ts.Node): boolea
     ts.isCallExpression(node) && node.end <= release.pos && ACQUIRE.test(methodOf(node));
   if (findIn(enclosingFunction(release) ?? release, isAcquire) !== undefined) return true;
   return ts.isPropertyAccessExpression(callee)
-    ? openingOf(release, unwrap(callee.expression)) !== null
+    ? findAcquireCall(release, unwrap(callee.expression)) !== null
     : ts.isIdentifier(callee) && isReleaseCallback(callee);
 });
 
@@ -80,7 +80,7 @@ function isReleaseCallback(name: ts.Identifier): boolean {
 }
 
 /** Returns an earlier awaited call in the same function that has the same receiver, or that returned this receiver. */
-function openingOf(call: ts.CallExpression, receiver: ts.Expression): ts.CallExpression | null {
+function findAcquireCall(call: ts.CallExpression, receiver: ts.Expression): ts.CallExpression | null {
   const fn = enclosingFunction(call);
   const text = receiver.getText();
   const isOpening = (node: ts.Node): boolean => {
@@ -94,9 +94,9 @@ function openingOf(call: ts.CallExpression, receiver: ts.Expression): ts.CallExp
 }
 
 /** True if the first arguments differ: the calls are then unrelated, such as two requests, and not an acquire and a release. */
-function isRemote(opening: ts.CallExpression, closing: ts.CallExpression): boolean {
-  const given = closing.arguments[0]?.getText();
-  return given !== undefined && given !== opening.arguments[0]?.getText();
+function hasOtherKey(opening: ts.CallExpression, closing: ts.CallExpression): boolean {
+  const closingKey = closing.arguments[0]?.getText();
+  return closingKey !== undefined && closingKey !== opening.arguments[0]?.getText();
 }
 
 export function isInFinally(node: ts.Node): boolean {
@@ -270,7 +270,7 @@ const isUsedAsLock = oncePerObject((target: ts.Node): boolean => {
     const condition = conditionOf(node);
     if (condition === undefined || !condition.getText().includes(text) || !mentions(condition)) return false;
     if (waitsOf(node.parent.parent).length > 0) return true;
-    if (condition.getText() === `!${text}` && reportsAbsence(node)) return false;
+    if (condition.getText() === `!${text}` && isNullCheck(node)) return false;
     const stops = (each: ts.Node): boolean =>
       !isInside(each, condition) &&
       (ts.isThrowStatement(each) ||
@@ -283,7 +283,7 @@ const isUsedAsLock = oncePerObject((target: ts.Node): boolean => {
 });
 
 /** True for a null check such as `if (!this.channel) throw …`. A lock does the opposite: it rejects while the field is set. */
-function reportsAbsence(node: ts.Node): boolean {
+function isNullCheck(node: ts.Node): boolean {
   const isPlain = ts.isIfStatement(node) && node.elseStatement === undefined;
   return isPlain && /^[{\s]*(?:throw\b|return (?:\{\}|\[\]))/.test(node.thenStatement.getText());
 }

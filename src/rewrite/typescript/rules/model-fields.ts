@@ -14,13 +14,13 @@ export interface Model {
   readonly fields: readonly string[];
 }
 
-/** Returns the ORM model of a value, or null. `value` is its defining expression, and `written` its expression in the message. */
-export function findModelOf(code: Code, value: ts.Node, written: ts.Node): Model | null {
+/** Returns the ORM model of a value, or null. `value` is its defining expression, and `inMessage` its expression in the message. */
+export function findModelOf(code: Code, value: ts.Node, inMessage: ts.Node): Model | null {
   if (ts.isAwaitExpression(value) && isProjection(value)) return null;
-  const names = [...typeNamesOf(written), ...typeNamesOf(value), ...queriedNamesOf(bare(value))];
+  const names = [...typeNamesOf(inMessage), ...typeNamesOf(value), ...queriedNamesOf(bare(value))];
   const isOpaque = ts.isIdentifier(value) || ts.isAwaitExpression(value) || /^req(?:uest)?\.\w+$/.test(value.getText());
   // Without a type or a query, `user` is taken for a User.
-  const guesses = isOpaque && !hasType(written) && !hasType(value) ? [written, value].map(lastNameOf) : [];
+  const guesses = isOpaque && !hasType(inMessage) && !hasType(value) ? [inMessage, value].map(lastNameOf) : [];
   for (const name of [...names, ...guesses]) {
     const model = findModel(code, toStem(name));
     if (model !== null) return model;
@@ -101,8 +101,8 @@ const findModel = oncePerService((code, stem: string): Model | null => {
 
 const prismaModels = oncePerService(({ context: { workspace, service } }, _: null): readonly Model[] => {
   const isSchema = (file: string): boolean => file.endsWith('.prisma');
-  const own = filesIn(workspace, service.root).filter(isSchema);
-  const files = own.length > 0 || service.orm !== 'prisma' ? own : workspace.files().filter(isSchema);
+  const inService = filesIn(workspace, service.root).filter(isSchema);
+  const files = inService.length > 0 || service.orm !== 'prisma' ? inService : workspace.files().filter(isSchema);
   return files
     .flatMap((file) => [...(workspace.read(file) ?? '').matchAll(/^\s*model\s+(\w+)\s*\{([^]*?)^\s*\}/gm)])
     .map(([, name = '', body = '']) => ({
@@ -153,18 +153,18 @@ function fieldsOfClass(code: Code, owner: ts.ClassDeclaration, depth: number): r
 }
 
 /** Returns the keys of the object literal that a node resolves to, also through `new Schema({…})` and function calls. */
-function keysOf(code: Code, given: ts.Node | undefined, depth: number): readonly string[] {
-  if (given === undefined || depth > MAX_DEPTH) return [];
-  const of = (node: ts.Node | undefined): readonly string[] => keysOf(code, node, depth + 1);
-  return endsOf(code, given).flatMap((node) => {
+function keysOf(code: Code, source: ts.Node | undefined, depth: number): readonly string[] {
+  if (source === undefined || depth > MAX_DEPTH) return [];
+  const keysIn = (node: ts.Node | undefined): readonly string[] => keysOf(code, node, depth + 1);
+  return endsOf(code, source).flatMap((node) => {
     if (ts.isObjectLiteralExpression(node))
-      return node.properties.flatMap((each) => (ts.isSpreadAssignment(each) ? of(each.expression) : keyOf(each)));
+      return node.properties.flatMap((each) => (ts.isSpreadAssignment(each) ? keysIn(each.expression) : keyOf(each)));
     if (!ts.isCallOrNewExpression(node)) return [];
-    if (lastNameOf(node.expression) === 'Schema') return of(node.arguments?.[0]);
+    if (lastNameOf(node.expression) === 'Schema') return keysIn(node.arguments?.[0]);
     return endsOf(code, node.expression)
       .filter(isFunctionNode)
       .flatMap(({ body }) =>
-        of(body !== undefined && ts.isBlock(body) ? body.statements.find(ts.isReturnStatement)?.expression : body),
+        keysIn(body !== undefined && ts.isBlock(body) ? body.statements.find(ts.isReturnStatement)?.expression : body),
       );
   });
 }

@@ -14,7 +14,7 @@ import { questionId } from '../../engine/verdict.js';
 import { composesReplicaSet } from '../../../workspace/compose.js';
 import { collectionQuestion, conflictQuestion, replicaSetQuestion } from '../../engine/questions/databases.js';
 
-const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a replica set.';
+const REPLICA_SET_NOTE = 'The writes run in a MongoDB transaction, which needs a replica set.';
 
 /** Runs the MongoDB checks on the span, the statements that become the transaction. */
 export function checkMongodb(state: PlanState): void {
@@ -27,12 +27,12 @@ export function checkMongodb(state: PlanState): void {
 
 export function checkReplicaSet({ code, verdict }: PlanState): void {
   const { name } = code.context.service;
-  if (hasReplicaSet(code, null)) verdict.notes.add(TRANSACTION);
+  if (hasReplicaSet(code, null)) verdict.notes.add(REPLICA_SET_NOTE);
   else
     verdict.require(
       {
         id: questionId('replica-set', name),
-        ...replicaSetQuestion(name, TRANSACTION),
+        ...replicaSetQuestion(name, REPLICA_SET_NOTE),
       },
       `the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
     );
@@ -48,7 +48,7 @@ function checkConflicts(state: PlanState): void {
   const writes = steps.filter(isWrite);
   const update = writes.find((write) => !isInsert(code, write));
   // After `joinPool`, a conflict in the first statement is retried, and the whole transaction too if it has no other side effects.
-  const isRepeated =
+  const isRetried =
     code.isJoined &&
     ((update === writes[0] &&
       writes.slice(1).every((write) => isInsert(code, write)) &&
@@ -56,7 +56,7 @@ function checkConflicts(state: PlanState): void {
       update !== undefined &&
       !sharesLoop(update, update)) ||
       isRepeatable(state));
-  if (update !== undefined && !isRepeated)
+  if (update !== undefined && !isRetried)
     verdict.decide({
       id: handlerQuestionId(state, 'conflict'),
       ...conflictQuestion({ write: describe(update.node), isSubscriber: state.kind === 'subscriber' }),
@@ -96,8 +96,8 @@ function checkCollection(state: PlanState, write: QueryStep): void {
   const [first] = special;
   if (first === undefined) return;
   const targets = findings.flatMap(({ writes }) => writes.filter(({ span }) => isWithin(span, rangeOf(write.node))));
-  const own = modelsOf(code, write.node, rootOf(code, write));
-  const names = (own.length > 0 ? own : targets.flatMap(({ target }) => target ?? [])).map(normalize);
+  const modelNames = modelsOf(code, write.node, rootOf(code, write));
+  const names = (modelNames.length > 0 ? modelNames : targets.flatMap(({ target }) => target ?? [])).map(normalize);
   const found = special.find((each) => each.names.some((name) => names.includes(normalize(name))));
   if (found !== undefined)
     verdict.refuse(
@@ -191,12 +191,12 @@ const findSpecialCollections = oncePerService((code, _: null): readonly SpecialC
 
 /** Returns the names under which a schema is registered: `model(name, schema)`, or Nest's `{ name, schema }`. */
 function modelsWith(code: Code, schema: ts.Node): readonly string[] {
-  const isIt = (node: ts.Node | undefined): boolean => node !== undefined && originOf(code, node).nodes.has(schema);
+  const isSchema = (node: ts.Node | undefined): boolean => node !== undefined && originOf(code, node).nodes.has(schema);
   const direct = findInSources(code, /\bmodel\b/, ts.isCallExpression)
-    .filter((call) => methodOf(call) === 'model' && isIt(call.arguments[1]))
+    .filter((call) => methodOf(call) === 'model' && isSchema(call.arguments[1]))
     .map((call) => call.arguments[0]);
   const inNest = findInSources(code, /forFeature/, ts.isObjectLiteralExpression)
-    .filter(({ properties }) => isIt(properties.find((each) => keyOf(each) === 'schema')))
+    .filter(({ properties }) => isSchema(properties.find((each) => keyOf(each) === 'schema')))
     .flatMap((each) => propertiesOf(code, each, 'name'));
   return [...direct, ...inNest].flatMap((name) => namesIn(code, name));
 }

@@ -12,16 +12,18 @@ import { findModelOf, type Model } from './model-fields.js';
 const MAX_DEPTH = 12;
 
 export function payloadNotes(code: Code, findings: readonly Finding[]): readonly string[] {
-  const held = findings.flatMap(({ publish }) => partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)));
-  const warnings = held.flatMap(
+  const records = findings.flatMap(({ publish }) =>
+    partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)),
+  );
+  const warnings = records.flatMap(
     ({ node, model }) =>
       (model && describeSecrets(`the message with ${describe(node)}`, model.fields, model.name)) ?? [],
   );
-  const unseen = new Set(held.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
+  const withoutModel = new Set(records.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
   return [
     ...new Set(warnings),
-    ...(unseen.size === 0 ? [] : [describeUnseenFields([...unseen].join(' and '))]),
-    ...bytesNotes(code, findings),
+    ...(withoutModel.size === 0 ? [] : [describeUnseenFields([...withoutModel].join(' and '))]),
+    ...hashingNotes(code, findings),
   ];
 }
 
@@ -51,18 +53,18 @@ function partsOf(code: Code, publish: Publish): readonly Part[] {
 }
 
 /** An object, such as a row, that goes into a message whole and not field by field. `model` is null if its fields are unknown. */
-interface Held {
+interface EmbeddedRecord {
   readonly node: ts.Node;
   readonly model: Model | null;
 }
 
 /** Returns the whole objects in a part of a message, such as `user` in `{ id, user }` or `{ ...user }`. Skips ids and options. */
-function findRecords(code: Code, part: Part, depth: number): readonly Held[] {
+function findRecords(code: Code, part: Part, depth: number): readonly EmbeddedRecord[] {
   if (depth > MAX_DEPTH || !ts.isExpression(part.node)) return [];
   if (/^[\w.]*(?:opt(?:ion)?s|config|settings|headers)$/i.test(part.node.getText())) return [];
   const { node: value, frame } = followFurther(code, { node: part.node, frame: part.frame });
   const node = unwrap(value);
-  const within = (inner: ts.Node, isWhole = part.isWhole): readonly Held[] =>
+  const within = (inner: ts.Node, isWhole = part.isWhole): readonly EmbeddedRecord[] =>
     findRecords(code, { node: inner, frame, isWhole }, depth + 1);
   if (ts.isLiteralExpression(node) || ts.isTemplateExpression(node)) return [];
   if (ts.isArrayLiteralExpression(node)) return node.elements.flatMap((each) => within(each));
@@ -110,7 +112,7 @@ function isRecord(node: ts.Node): boolean {
 }
 
 /** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
-function bytesNotes(code: Code, findings: readonly Finding[]): readonly string[] {
+function hashingNotes(code: Code, findings: readonly Finding[]): readonly string[] {
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
   const senders = findings
     .flatMap(({ publish }) => [...publish.path, publish])

@@ -91,20 +91,27 @@ export function handlerQuestionId({ subject: handler }: PlanState, kind: string,
  * has an answer, or if the shared answer is not among `choices`.
  */
 function findCallId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
-  const own = handlerQuestionId(state, kind, call);
+  const handlerId = handlerQuestionId(state, kind, call);
   const holders = ancestorNames(call);
   const isOwnCall = (node: ts.Node): boolean => isWithin(rangeOf(node), state.subject.span);
-  if (isOwnCall(call) || holders === '') return own;
-  const common = questionId(kind, fileOf(call), holders, calleeOf(call));
+  if (isOwnCall(call) || holders === '') return handlerId;
+  const sharedId = questionId(kind, fileOf(call), holders, calleeOf(call));
   const { verdict, steps } = state;
-  const fits = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
-  // True if a call in the handler's body has the same id, so that the answer under `own` may be about that call.
+  const hasValidAnswer = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
+  // True if a call in the handler's body has the same id, so that the answer under `handlerId` may be about that call.
   const isTaken = (): boolean =>
     steps.some(
-      (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
+      (step) =>
+        step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === handlerId,
     );
-  if (verdict.answerTo(own) !== undefined && (!isTaken() || (fits(own) && !fits(common)))) return own;
-  return verdict.answerTo(common) === undefined || fits(common) || common in verdict.answered ? common : own;
+  if (
+    verdict.answerTo(handlerId) !== undefined &&
+    (!isTaken() || (hasValidAnswer(handlerId) && !hasValidAnswer(sharedId)))
+  )
+    return handlerId;
+  return verdict.answerTo(sharedId) === undefined || hasValidAnswer(sharedId) || sharedId in verdict.answered
+    ? sharedId
+    : handlerId;
 }
 
 /** Returns the question id for a call. Calls of one function share it, unless its answer is not among this call's `choices`. */

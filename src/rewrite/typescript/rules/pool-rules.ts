@@ -30,16 +30,16 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
   // True for a replica's pool, or one that stays local to a function that does not lead to the handler.
-  const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
+  const isUnrelated = ({ at, name, lifetime }: PoolInstance): boolean =>
     namesReplica(name) ||
-    ((lifetime === 'call' || (lifetime === 'unknown' && isProven && !isHandedOn(at, name))) &&
+    ((lifetime === 'call' || (lifetime === 'unknown' && isProven && !poolEscapes(at, name))) &&
       !callers.has(enclosingFunction(at) ?? at));
   const withLibraries = code.withLibraries();
   return queries.every((step) => {
     const root = rootOf(code, step);
     const { nodes, isComplete } = originOf(withLibraries, root);
     if (namesReplica(root.getText()) || others.some(({ at }) => nodes.has(at))) return false;
-    return others.every(isApart) || (isComplete && chosen.some(({ at }) => nodes.has(at)));
+    return others.every(isUnrelated) || (isComplete && chosen.some(({ at }) => nodes.has(at)));
   });
 }
 
@@ -56,7 +56,7 @@ export function pointsToOtherPool({ code }: PlanState, queries: readonly QuerySt
 }
 
 /** True if a pool escapes into an object or a collection, where any code could reach it. */
-function isHandedOn(at: ts.Node, name: string): boolean {
+function poolEscapes(at: ts.Node, name: string): boolean {
   const keeps = ({ parent }: ts.Node): boolean =>
     ts.isNewExpression(parent) ||
     ts.isObjectLiteralElement(parent) ||
@@ -81,21 +81,22 @@ const findForeignScopes = oncePerService((code, _: null) =>
 export function checkForeignScopes({ code, span, verdict }: PlanState): void {
   const { service } = code.context;
   const foreign = findForeignScopes(code, null);
-  const own = foreign.length === 0 ? [] : [...pathsTo(code, span.statements[0] ?? span.fn)];
+  const ownPaths = foreign.length === 0 ? [] : [...pathsTo(code, span.statements[0] ?? span.fn)];
   const leadsFrom = (paths: readonly ts.Node[], outer: ts.Node): boolean =>
     paths.some((node) => fileOf(node) === fileOf(outer) && isInside(node, outer));
-  const met = foreign.find(
-    ({ scope, paths }) => leadsFrom(own, scope) || span.statements.some((statement) => leadsFrom(paths, statement)),
+  const nested = foreign.find(
+    ({ scope, paths }) =>
+      leadsFrom(ownPaths, scope) || span.statements.some((statement) => leadsFrom(paths, statement)),
   );
-  if (met !== undefined)
+  if (nested !== undefined)
     verdict.refuse(
       'shared-library',
-      `This scope would run inside or around ${describe(ts.isCallExpression(met.scope) ? met.scope.expression : met.scope.parent)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
+      `This scope would run inside or around ${describe(ts.isCallExpression(nested.scope) ? nested.scope.expression : nested.scope.parent)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
     );
 }
 
 /** Warns or asks if several applications run this library: its rows go to each one's database, but its relay reads only one. */
-export function checkRunners({ code, verdict }: PlanState): void {
+export function checkSharedLibrary({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   // A library and two applications make at least three services.
   const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);

@@ -44,9 +44,9 @@ import {
 export function enlistQueries(state: PlanState): boolean {
   const { steps, verdict, edits, code } = state;
   const queries = steps.filter(isQuery).filter((step) => isRelevant(state, step));
-  // Queries whose error is swallowed or that run after a failure. For those in `fatal`, swallowing the error also skips a publish.
+  // Queries whose error is swallowed or that run after a failure. For those in `skipping`, swallowing the error also skips a publish.
   const caught: QueryStep[] = [];
-  const fatal: QueryStep[] = [];
+  const skipping: QueryStep[] = [];
   for (const step of queries) {
     if (step.action === 'rollback' || (step.action === 'session' && useOf(step.node).kind !== 'awaited')) continue;
     const flow = flowOf(step, true);
@@ -57,7 +57,7 @@ export function enlistQueries(state: PlanState): boolean {
         `${describe(step.node)} runs after a failure or in a 'finally', and would be rolled back with the rest. ${state.kind === 'subscriber' ? "Move it out of the 'catch' or 'finally', or call 'withInbox' by hand inside the 'try'." : "Move the 'try' so that it is around the write and the publish."}`,
       );
     if (isInFailurePath(step)) caught.push(step);
-    else if (flow.swallowers.length > 0) (skipsPublish(state, step, flow) ? fatal : caught).push(step);
+    else if (flow.swallowers.length > 0) (skipsPublish(state, step, flow) ? skipping : caught).push(step);
   }
   for (const step of queries) {
     checkHandle(state, step, caught.includes(step));
@@ -65,15 +65,15 @@ export function enlistQueries(state: PlanState): boolean {
     if (step.isInferred === true) confirmQuery(code, verdict, step);
     if (step.enlistment === 'needed') edits.wrap(step.root, 'enlist');
   }
-  if (code.isJoined) checkNested(state, [...caught, ...fatal]);
+  if (code.isJoined) checkNested(state, [...caught, ...skipping]);
   checkCovered(state);
   checkCommit(state);
   // The code's own transaction treats a failed query as it did before.
   if (state.span.isInTransaction === true) return false;
   const { database } = code.context.service;
   // On MongoDB, the question about the other caught errors covers these too.
-  if ((database === 'mongodb' && caught.length > 0) || keepsWrite(state, fatal, caught.length > 0))
-    caught.unshift(...fatal);
+  if ((database === 'mongodb' && caught.length > 0) || keepsWrite(state, skipping, caught.length > 0))
+    caught.unshift(...skipping);
   const nested = database === 'mongodb' ? queries.find(({ action }) => action === 'transaction') : undefined;
   if (nested !== undefined)
     verdict.refuse(
@@ -87,7 +87,7 @@ export function enlistQueries(state: PlanState): boolean {
 }
 
 /** Checks that the queries of a span can share one connection, and that its transactions keep their meaning there. */
-export function checkMembership(state: PlanState): void {
+export function checkSharedConnection(state: PlanState): void {
   const queries = state.steps.filter(isQuery).filter((step) => isRelevant(state, step));
   for (const step of queries) checkHandle(state, step, false);
   checkNested(
@@ -97,9 +97,9 @@ export function checkMembership(state: PlanState): void {
   checkCovered(state);
   checkCommit(state);
   const isNestable = state.code.context.service.database !== 'mongodb';
-  const held = queries.find((step) => step.locksTable === true || (step.action === 'transaction' && !isNestable));
-  if (held !== undefined)
-    state.verdict.refuse('query-unsupported', `${describe(held.node)} cannot run inside the scope's transaction.`);
+  const unfit = queries.find((step) => step.locksTable === true || (step.action === 'transaction' && !isNestable));
+  if (unfit !== undefined)
+    state.verdict.refuse('query-unsupported', `${describe(unfit.node)} cannot run inside the scope's transaction.`);
 }
 
 /** Refuses transaction boundaries that the scope cannot control. It cannot delay the commit of a transaction begun before it. */
@@ -173,9 +173,9 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
 function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flow): void {
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
-  const isIdle = step.isLazy && !use.isStarted;
-  if (code.isJoined && isIdle && isRunLater(state, step)) return;
-  if (code.isJoined && isIdle && lost !== null && isStillBuilder(step, lost)) {
+  const isUnstarted = step.isLazy && !use.isStarted;
+  if (code.isJoined && isUnstarted && isRunLater(state, step)) return;
+  if (code.isJoined && isUnstarted && lost !== null && isStillBuilder(step, lost)) {
     // A read uses the transaction wherever its builder is executed. A write must be awaited at the end of the builder chain.
     const end = { frame: lost.frame, node: chainEndOf(lost.node) };
     if (step.action === 'read' || !flowOf(end, true).isUnawaited) return;
@@ -184,12 +184,12 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
     return verdict.notes.add(
       `Other requests share the promise of ${describe(step.node)}. It reads no table that the scope writes, but runs in its transaction, and fails if that has failed.`,
     );
-  if (lost !== null || (isIdle && use.kind === 'discarded'))
+  if (lost !== null || (isUnstarted && use.kind === 'discarded'))
     return verdict.refuse(
       'write-not-awaited',
       `Nothing waits for ${describe((lost ?? step).node)}, so its query may run after the transaction. Await it where it stands.`,
     );
-  if (isIdle && use.kind === 'returned' && !isAsync(step.frame.fn) && !code.isJoined) {
+  if (isUnstarted && use.kind === 'returned' && !isAsync(step.frame.fn) && !code.isJoined) {
     const builder = code.callersOf(step.frame.fn).find((call) => useOf(call).kind === 'value');
     if (builder !== undefined)
       verdict.refuse(
@@ -230,12 +230,16 @@ function isRunLater({ steps }: PlanState, { node, frame }: QueryStep): boolean {
 
 /** Checks nested transactions. On a joined pool they share one connection, so a message cannot be attributed to one of them. */
 function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]): void {
-  const ownOf = (step: Step): Level | undefined => levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
+  const transactionOf = (step: Step): Level | undefined =>
+    levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
   const inner = steps
     .filter(isQuery)
     .find(
       (step) =>
-        step.action === 'transaction' && step.enlistment === 'needed' && ownOf(step) !== undefined && !isFallback(step),
+        step.action === 'transaction' &&
+        step.enlistment === 'needed' &&
+        transactionOf(step) !== undefined &&
+        !isFallback(step),
     );
   if (inner !== undefined)
     verdict.refuse(
@@ -350,8 +354,8 @@ function checkCovered(state: PlanState): void {
     steps.some(isWrite) && (background.some((call) => leadsTo(call, write)) || isDeferredAlready(code, write));
   for (const write of runs.filter((each) => !followsCommit(each))) {
     const { transaction, file, line, orm } = write;
-    const own = queries.filter(({ node }) => isWithin(write.span, rangeOf(node)));
-    if (own.length === 0 && verdict.reasons.length === 0)
+    const matching = queries.filter(({ node }) => isWithin(write.span, rangeOf(node)));
+    if (matching.length === 0 && verdict.reasons.length === 0)
       verdict.refuse(
         'no-codemod',
         `The write through '${orm}' (${file}:${line}) cannot be put into a transaction. Store the event by hand, with 'store' in the transaction of the write.`,
@@ -364,7 +368,7 @@ function checkCovered(state: PlanState): void {
       (levelsOf(step).some(({ frame }) => frame.kind === 'transaction') || isBesideTransaction(state, step)) &&
       !/\.transacting\(/.test(step.node.getText());
     const bypass =
-      transaction === null ? own.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses) : undefined;
+      transaction === null ? matching.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses) : undefined;
     if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
     const isOuter =
       transaction !== null &&
@@ -373,7 +377,7 @@ function checkCovered(state: PlanState): void {
     if (isOuter && code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
     else if (
       isOuter &&
-      !(code.isJoined && own.every((step) => levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
+      !(code.isJoined && matching.every((step) => levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
     )
       verdict.refuse(
         'transaction-handed-in',
@@ -387,8 +391,8 @@ function checkCovered(state: PlanState): void {
       `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs. Await it in a statement of its own.`,
     );
   // Look for a transaction that callers pass in, such as a parameter `trx` or `options.transaction`.
-  const handle = host.parameters.map(({ name }) => name.getText());
-  const isGiven = (node: ts.Node): boolean => {
+  const parameterNames = host.parameters.map(({ name }) => name.getText());
+  const isPassedHandle = (node: ts.Node): boolean => {
     const isPath = ts.isIdentifier(node) || ts.isPropertyAccessExpression(node);
     const names =
       (isPath && !ts.isPropertyAccessExpression(node.parent)) ||
@@ -397,16 +401,16 @@ function checkCovered(state: PlanState): void {
         : [];
     return (
       HANDLE.test(names.at(-1) ?? '') &&
-      handle.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&
+      parameterNames.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&
       !/^req/.test(names[0] ?? '')
     );
   };
-  const given = span.statements.flatMap((statement) => findIn(statement, isGiven) ?? [])[0];
-  if (given !== undefined && code.isJoined) verdict.notes.add(OUTER);
-  else if (given !== undefined && kind !== 'subscriber')
+  const passedHandle = span.statements.flatMap((statement) => findIn(statement, isPassedHandle) ?? [])[0];
+  if (passedHandle !== undefined && code.isJoined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
+  else if (passedHandle !== undefined && kind !== 'subscriber')
     verdict.refuse(
       'transaction-handed-in',
-      `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
+      `Callers can pass their own transaction as ${describe(passedHandle)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
     );
 }
 
@@ -428,7 +432,7 @@ function passesHandle(step: Step): boolean {
   return level !== undefined && handle !== undefined && referencedNames(level.node).has(handle);
 }
 
-const OUTER =
+const OUTER_TRANSACTION_NOTE =
   'In a transaction that is open around the scope, the events are stored there and sent after its commit. A send that fails is then logged, and no longer rolls that transaction back.';
 
 /** Refuses if one write is in an outer transaction and another bypasses it: two connections cannot commit with one event. */
@@ -436,7 +440,7 @@ function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict
   const beside = findings
     .flatMap(({ writes }) => writes)
     .find((write) => transactionsOf(write).every((each) => each === null));
-  if (beside === undefined) verdict.notes.add(OUTER);
+  if (beside === undefined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
   else
     verdict.refuse(
       'mixed-transactions',

@@ -13,11 +13,11 @@ export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean
 /** Asks about a removal that precedes every publish or is on another branch. Refuses any other: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
-  const isApart = (publish: Step): boolean =>
+  const keepsOrder = (publish: Step): boolean =>
     steps.indexOf(publish) < steps.indexOf(step)
       ? cannotFollow(publish, step)
       : cannotFollow(step, publish) || (!isDeferred && !sharesLoop(step, publish));
-  if (!steps.filter(isPublish).every(isApart))
+  if (!steps.filter(isPublish).every(keepsOrder))
     return verdict.refuse(
       'publisher-does-more',
       `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,

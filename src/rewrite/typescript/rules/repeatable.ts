@@ -32,12 +32,12 @@ const MAX_DEPTH = 4;
 export function isRepeatable(state: PlanState): boolean {
   const { code, steps, span, findings } = state;
   const queries = steps.filter(isQuery);
-  const isHandedIn = findings.some(({ writes }) =>
+  const hasOuterTransaction = findings.some(({ writes }) =>
     writes.some(({ transaction }) => transaction !== null && !queries.some(({ action }) => action === 'transaction')),
   );
   if (
     !code.isJoined ||
-    isHandedIn ||
+    hasOuterTransaction ||
     steps.some(({ kind }) => kind === 'external') ||
     !queries.every((step) => isStateless(code, step))
   )
@@ -46,7 +46,10 @@ export function isRepeatable(state: PlanState): boolean {
   const iterations = steps
     .flatMap(levelsOf)
     .flatMap(({ frame }) => (frame.kind === 'map' && frame.site !== null ? [frame.site] : []));
-  const known = new Set<ts.Node>([...iterations, ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call])]);
+  const harmless = new Set<ts.Node>([
+    ...iterations,
+    ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call]),
+  ]);
   const hasEffect = (roots: readonly ts.Node[], depth: number): boolean => {
     const isEffect = (node: ts.Node): boolean => {
       const target = assignedBy(node);
@@ -55,7 +58,7 @@ export function isRepeatable(state: PlanState): boolean {
         return !/^(?:Date|Map|Set|URL|RegExp|(?:\w+\.)*ObjectId|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(
           node.expression.getText(),
         );
-      if (!ts.isCallExpression(node) || known.has(node) || isLogging(node) || findChain(code, node) !== null)
+      if (!ts.isCallExpression(node) || harmless.has(node) || isLogging(node) || findChain(code, node) !== null)
         return false;
       if (code.generatedName(node) !== null) return false;
       const functions = calledBy(code, node);
@@ -113,9 +116,9 @@ function isOfNewObject(member: ts.Expression, roots: readonly ts.Node[]): boolea
   if (!ts.isPropertyAccessExpression(member) && !ts.isElementAccessExpression(member)) return false;
   const variable = isLocal(member.expression, roots) ? findVariable(member, member.expression.getText()) : null;
   if (variable?.initializer === undefined || !ts.isVariableDeclaration(variable)) return false;
-  const made = unwrap(variable.initializer);
+  const initial = unwrap(variable.initializer);
   return (
     (variable.parent.flags & ts.NodeFlags.Const) !== 0 &&
-    (ts.isArrayLiteralExpression(made) || ts.isObjectLiteralExpression(made) || ts.isNewExpression(made))
+    (ts.isArrayLiteralExpression(initial) || ts.isObjectLiteralExpression(initial) || ts.isNewExpression(initial))
   );
 }

@@ -13,13 +13,14 @@ const DELIVERY_COUNT =
 export function checkRetries(state: PlanState): void {
   const writes = state.steps.filter(isWrite);
   const functions = new Set(writes.flatMap(levelsOf).map(({ frame }) => frame.fn));
-  const [count] = [...functions].flatMap((fn) => findIn(fn, isCountInWork) ?? []);
+  const [count] = [...functions].flatMap((fn) => findIn(fn, readsDeliveryCount) ?? []);
   if (count === undefined) return;
   state.verdict.decide({ id: handlerQuestionId(state, 'retry'), ...retryQuestion(describe(count.parent)) });
 }
 
 /** True for a use of the delivery count, such as `job.attemptsMade`, outside `catch` blocks and logging calls. */
-function isCountInWork(node: ts.Node): boolean {
-  const isAside = (each: ts.Node): boolean => ts.isCatchClause(each) || (ts.isCallExpression(each) && isLogging(each));
-  return ts.isIdentifier(node) && DELIVERY_COUNT.test(node.text) && ts.findAncestor(node, isAside) === undefined;
+function readsDeliveryCount(node: ts.Node): boolean {
+  const isCatchOrLog = (each: ts.Node): boolean =>
+    ts.isCatchClause(each) || (ts.isCallExpression(each) && isLogging(each));
+  return ts.isIdentifier(node) && DELIVERY_COUNT.test(node.text) && ts.findAncestor(node, isCatchOrLog) === undefined;
 }

@@ -11,7 +11,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
-import { checkClients, listOf, namesOf } from './client-rules.js';
+import { checkClients, describeClients, clientNamesOf } from './client-rules.js';
 import type { Code } from '../trace/code.js';
 import { injectionsOf } from '../trace/constants.js';
 import { checkHooks } from './hooks.js';
@@ -30,7 +30,7 @@ import {
   areOnJoinedPool,
   checkForeignScopes,
   checkReplicas,
-  checkRunners,
+  checkSharedLibrary,
   checkTenants,
   pointsToOtherPool,
 } from './pool-rules.js';
@@ -40,8 +40,8 @@ import { hasTableCode } from '../../../scaffold/node/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
 /** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
-export function checkService(given: PlanState): void {
-  const found = checkDatabase(given);
+export function checkService(initial: PlanState): void {
+  const found = checkDatabase(initial);
   if (found === null) return;
   const { state, orm } = found;
   checkHooks(state, orm);
@@ -56,21 +56,21 @@ export function withPoolLibrary(state: PlanState): PlanState {
 }
 
 /** Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits. */
-export function checkDatabase(given: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
-  checkForeignScopes(given);
-  checkRunners(given);
-  checkTenants(given);
-  checkReplicas(given);
-  checkIndirectWrites(given);
-  const state = withPoolLibrary(given);
+export function checkDatabase(initial: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
+  checkForeignScopes(initial);
+  checkSharedLibrary(initial);
+  checkTenants(initial);
+  checkReplicas(initial);
+  checkIndirectWrites(initial);
+  const state = withPoolLibrary(initial);
   const { code, steps, verdict } = state;
   const { service } = code.context;
   const queries = steps.filter(isQuery);
-  const own = ormRewriters.find(({ id }) => id === service.orm);
-  const ormOf = (step: QueryStep): OrmRewriter | undefined => (isBelowMongoose(state, step) ? own : step.orm);
-  const [orm = state.kind === 'subscriber' ? own : undefined] = steps.filter(isWrite).map(ormOf);
+  const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
+  const ormOf = (step: QueryStep): OrmRewriter | undefined => (usesMongooseClient(state, step) ? serviceOrm : step.orm);
+  const [orm = state.kind === 'subscriber' ? serviceOrm : undefined] = steps.filter(isWrite).map(ormOf);
   if (orm === undefined) return null;
-  const foreign = queries.find((step) => ormOf(step) !== own && state.edits.isEnlisted(step));
+  const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));
   if (foreign !== undefined) {
     verdict.refuse(
       'several-data-sources',
@@ -78,17 +78,17 @@ export function checkDatabase(given: PlanState): { readonly state: PlanState; re
     );
     return null;
   }
-  const limited =
+  const unfitSource =
     service.database === 'mongodb'
       ? undefined
       : orm.withoutTransactions &&
         sourcesWith(code, orm.withoutTransactions).find(
           ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
         );
-  if (limited !== undefined)
+  if (unfitSource !== undefined)
     verdict.refuse(
       'database-unsupported',
-      `'${limited.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
+      `'${unfitSource.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
     );
   else if (service.database === null && isOnMongodb(code.context.workspace, { ...service, orm: 'prisma' }))
     verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
@@ -119,7 +119,7 @@ export function checkDatabase(given: PlanState): { readonly state: PlanState; re
 }
 
 /** True for a handler's native MongoDB query on Mongoose's joined client. An inbox needs a Mongoose model or connection. */
-function isBelowMongoose({ code, kind }: PlanState, { orm }: QueryStep): boolean {
+function usesMongooseClient({ code, kind }: PlanState, { orm }: QueryStep): boolean {
   const { workspace, service } = code.context;
   return orm.id === 'mongodb' && code.isJoined && kind === 'handler' && hasOnlyMongooseClient(workspace, service);
 }
@@ -179,13 +179,13 @@ export function checkOutbox({ workspace, service }: CodemodContext, verdict: Ver
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
 function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
-  const nameOf = ({ root }: QueryStep): string | undefined => {
+  const connectionOf = ({ root }: QueryStep): string | undefined => {
     const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
     const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
     const index = orm.injectors?.[injection?.expression.getText() ?? ''];
     return index === undefined ? undefined : (injection?.arguments[index]?.getText() ?? 'default');
   };
-  const names = [...new Set(queries.map(nameOf))];
+  const names = [...new Set(queries.map(connectionOf))];
   const [one, other] = names.filter((name) => name !== undefined);
   if (other !== undefined)
     return verdict.refuse(
@@ -204,13 +204,21 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     (one ?? 'default') === 'default' &&
     areOnJoinedPool(
       state,
-      queries.filter((step) => nameOf(step) === undefined),
+      queries.filter((step) => connectionOf(step) === undefined),
     )
   )
     return;
   const question: Decision = {
-    id: questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
-    ...poolQuestion({ pools: [...new Set(pools)].join(', '), queries: listOf(queries), isJoined: code.isJoined }),
+    id: questionId(
+      'database',
+      code.context.service.name,
+      one ?? clientNamesOf(queries).join('+').replaceAll('this.', ''),
+    ),
+    ...poolQuestion({
+      pools: [...new Set(pools)].join(', '),
+      queries: describeClients(queries),
+      isJoined: code.isJoined,
+    }),
   };
   // A precondition is enough: other pools stay outside the transaction, and messages are sent directly if it has seen no write.
   if (
@@ -221,7 +229,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
   )
     verdict.require(
       question,
-      `check that the queries on ${listOf(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,
+      `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,
     );
   else verdict.decide(question);
 }
@@ -229,10 +237,10 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
 /** Returns the file of each pool's creation. Chosen pools are listed twice unless they are one per process, so they count as several. */
 function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
   const { chosen, others, isSingle } = choosePool(code);
-  const made = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
+  const files = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
   // The extensions of a joined Prisma client are joined with it.
-  return made.length > 1
-    ? made
+  return files.length > 1
+    ? files
     : orm.clientClass === undefined
       ? findPools(code, orm)
       : findClients(code, orm.clientClass);

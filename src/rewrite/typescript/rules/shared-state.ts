@@ -43,12 +43,12 @@ export function findSharedChanges(
   const seen = reader.read(nodesBefore(first)).flatMap((event) => (event.kind === 'access' ? [event.access] : []));
   const [releases, marks, markingCalls]: [Change[], Change[], Change[]] = [[], [], []];
   /** The state accesses before the latest write. Null until the first write. */
-  let guarding: readonly StateAccess[] | null = null;
+  let beforeWrite: readonly StateAccess[] | null = null;
   for (const event of reader.read(roots).filter(isShared)) {
-    if (event.kind === 'write') guarding = [...seen];
+    if (event.kind === 'write') beforeWrite = [...seen];
     if (event.kind === 'access') seen.push(event.access);
-    if (event.kind === 'write' || guarding === null) continue;
-    const kind = event.kind === 'access' ? roleOf(event.access, guarding) : event.kind;
+    if (event.kind === 'write' || beforeWrite === null) continue;
+    const kind = event.kind === 'access' ? roleOf(event.access, beforeWrite) : event.kind;
     if (kind === 'release') releases.push(event);
     if (kind === 'mark') (event.kind === 'access' ? marks : markingCalls).push(event);
   }
@@ -56,8 +56,8 @@ export function findSharedChanges(
 }
 
 /** Classifies an access after a write by those before it: `busy.add(id)` … `busy.delete(id)` releases; `seen.has(id)` … `seen.add(id)` marks. */
-function roleOf({ action, state, key }: StateAccess, guarding: readonly StateAccess[]): 'release' | 'mark' | null {
-  const earlier = guarding.filter((each) => each.state === state);
+function roleOf({ action, state, key }: StateAccess, beforeWrite: readonly StateAccess[]): 'release' | 'mark' | null {
+  const earlier = beforeWrite.filter((each) => each.state === state);
   if (action === 'wait') return null;
   // Changing state that other requests `wait` on lets them continue.
   if (action !== 'test' && earlier.some((each) => each.action === 'wait')) return 'release';
@@ -119,7 +119,7 @@ class EventReader {
     const inner: Event[] = [];
     for (const fn of callees) inner.push(...this.summaryOf(fn));
     if (inner.length === 0) return;
-    for (const event of this.code.resolved(node)?.effects.write === true ? inner : lastingEvents(inner))
+    for (const event of this.code.resolved(node)?.effects.write === true ? inner : eventsForCaller(inner))
       events.push(event.kind === 'write' ? event : { ...event, calls: [node, ...event.calls] });
   }
 
@@ -142,7 +142,7 @@ class EventReader {
  * Returns the events of a non-writing callee that matter to its caller. A lock that it both takes and releases protects
  * something else, and state that it both reads and fills is a cache.
  */
-function lastingEvents(events: readonly Event[]): readonly Event[] {
+function eventsForCaller(events: readonly Event[]): readonly Event[] {
   const byState = groupBy(
     events.filter((event) => event.kind === 'access'),
     ({ access }) => access.state,

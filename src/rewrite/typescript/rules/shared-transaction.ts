@@ -20,7 +20,7 @@ import { isOnNewRow } from '../trace/new-rows.js';
 import { isInspected } from '../trace/read-uses.js';
 import { findHooks } from './hooks.js';
 import { findQueryingValidators } from './validators.js';
-import { meetingOf } from '../trace/branches.js';
+import { commonFrameOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { isOnMysql } from '../trace/queries.js';
@@ -55,8 +55,8 @@ export interface Hazards {
   readonly staleRead: string | null;
 }
 
-/** `isOpenAtStart`: the transaction begins before the first step, as with an inbox. `keeps`: earlier work is committed despite an error. */
-export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean, keeps = false): Hazards {
+/** `isOpenAtStart`: the transaction begins before the first step, as with an inbox. `keepsWork`: earlier work is committed despite an error. */
+export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean, keepsWork = false): Hazards {
   const { database } = code.context.service;
   const all = steps
     .filter(isQuery)
@@ -67,7 +67,7 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
     const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
     for (const [at, first] of changes.slice(0, end).entries()) {
       const second = (only === undefined ? changes.slice(at) : [only]).find(
-        (each) => test(first, each) && isNewlyJoined(steps, first.step, each.step),
+        (each) => test(first, each) && newlyShareTransaction(steps, first.step, each.step),
       );
       if (second !== undefined) return [first, second];
     }
@@ -76,7 +76,7 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   return {
     deadlock:
       findOpposedUpdates(code, findPair) ??
-      findOpposedInserts(code, findPair, keeps) ??
+      findOpposedInserts(code, findPair, keepsWork) ??
       (isOnMysql(code) ? findSharedLock(code, findPair) : null),
     blindCheck: findBlindCheck(code, steps, all),
     tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
@@ -91,29 +91,31 @@ export interface Remedies {
   readonly retry: boolean;
 }
 
-/** Returns the options that the scope needs, and asks the user about the hazards that no option removes. `keeps`: as in `findHazards`. */
-export function checkSharedTransaction(state: PlanState, keeps = false): Remedies {
+/** Returns the options that the scope needs, and asks the user about the hazards that no option removes. `keepsWork`: as in `findHazards`. */
+export function checkSharedTransaction(state: PlanState, keepsWork = false): Remedies {
   const { code, steps, kind, verdict } = state;
   const ask = (hazard: HazardQuestion): void => raiseHazard(verdict, handlerQuestionId(state, hazard.kind), hazard);
-  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber', keeps);
+  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber', keepsWork);
   const retry =
     (deadlock !== null || mayConflict(state)) &&
-    !(keeps && steps.filter(isQuery).some(mayHideConflict)) &&
+    !(keepsWork && steps.filter(isQuery).some(mayHideConflict)) &&
     isRepeatable(state) &&
     !(deadlock !== null && steps.filter(isWrite).some(isCaughtInLoop));
   if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
   else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
-  const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isOpenLoop));
+  const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isBatchLoop));
   if (chunked !== undefined && !isUndoneWith(state, chunked, chunked))
     verdict.notes.add(
       `All rounds of the loop around ${describe(chunked.node)} now commit together, and hold their locks until then. If it writes in batches to keep transactions short, change the handler by hand.`,
     );
   if (blindCheck !== null) ask(blindCheck);
   if (tiedTimes !== null) ask(tiedTimes);
-  const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
+  const ownTransaction = steps.filter(isQuery).find(({ action }) => action === 'transaction');
   const isReadCommitted =
-    staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined && readsInTransaction(state));
-  if (staleRead !== null && own !== undefined) ask(toIsolationQuestion(staleRead, describe(own.node)));
+    staleRead !== null ||
+    (code.isJoined && isOnMysql(code) && ownTransaction === undefined && readsInTransaction(state));
+  if (staleRead !== null && ownTransaction !== undefined)
+    ask(toIsolationQuestion(staleRead, describe(ownTransaction.node)));
   else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
   return { isReadCommitted, retry };
 }
@@ -147,7 +149,7 @@ function readsInTransaction(state: PlanState): boolean {
 }
 
 /** True for `while`, `do` and `for (;;)`, which may write in batches, unlike a loop over a list. */
-function isOpenLoop(node: ts.Node): boolean {
+function isBatchLoop(node: ts.Node): boolean {
   return ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node);
 }
 
@@ -161,14 +163,14 @@ const SLOW_DEADLOCK =
 type FindPair = (test: (one: RowChange, other: RowChange) => boolean, second?: RowChange) => readonly RowChange[];
 
 /** True if one request can run both steps (or one step twice), and they do not share a transaction yet. */
-function isNewlyJoined(steps: readonly Step[], first: Step, second: Step): boolean {
+function newlyShareTransaction(steps: readonly Step[], first: Step, second: Step): boolean {
   if (first !== second && !areAlternatives(first, second)) return !isUndoneWith({ steps }, first, second);
   return sharesLoop(first, second) && !isUndoneWith({ steps }, first, second);
 }
 
 /** Whether the first step is in a branch that the second cannot follow. Implementations of one call are alternatives, too. */
 function areAlternatives(first: Step, second: Step): boolean {
-  const [one, other] = meetingOf(first, second) ?? [first, second];
+  const [one, other] = commonFrameOf(first, second) ?? [first, second];
   if (one.node === other.node) return true;
   return [one.node, ...ancestorsOf(one)].some((node) => {
     const { parent } = node;
@@ -203,12 +205,12 @@ function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
 }
 
 /** Like `findOpposedUpdates`, for inserts: an insert waits for the commit of any transaction that has inserted the same key. */
-function findOpposedInserts(code: Code, findPair: FindPair, keeps: boolean): string | null {
+function findOpposedInserts(code: Code, findPair: FindPair, keepsWork: boolean): string | null {
   const [first, second] = findPair((one, other) => {
     if (one.kind !== 'insert' || other.kind !== 'insert' || one.table !== other.table) return false;
     const key = keyKindOf(code, one);
-    // A handler that `keeps` its rows after a duplicate-key error would lose them in a deadlock, so for it an unknown key counts too.
-    const canCollide = key === 'unique' || (one === other && (key === 'natural' || (key === 'unknown' && keeps)));
+    // A handler that `keepsWork` its rows after a duplicate-key error would lose them in a deadlock, so for it an unknown key counts too.
+    const canCollide = key === 'unique' || (one === other && (key === 'natural' || (key === 'unknown' && keepsWork)));
     return canCollide && (one.criteria.length === 0 || !isSameRow(one, other));
   });
   if (first === undefined || second === undefined) return null;
@@ -238,7 +240,7 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
   const [one = [], other = []] =
     step.frame === second.step.frame
       ? [criteria, second.criteria].map(variablesIn)
-      : (meetingOf(step, second.step) ?? []).map(({ node }) =>
+      : (commonFrameOf(step, second.step) ?? []).map(({ node }) =>
           variablesIn(ts.isCallExpression(node) ? node.arguments : [node]),
         );
   return one.every((name) => other.includes(name)) || other.every((name) => one.includes(name));
@@ -260,11 +262,11 @@ const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[]
 
 /** InnoDB checks a foreign key or a taken key with a shared lock, which an update then has to make exclusive. */
 function findSharedLock(code: Code, findPair: FindPair): string | null {
-  const [keyed, own] = findPair(
+  const [keyed, laterUpdate] = findPair(
     (one, other) => one.kind === 'insert' && one.isKeyed && other.kind === 'update' && one.table === other.table,
   );
-  if (keyed !== undefined && own !== undefined)
-    return `If the row of ${describe(keyed.step.node)} exists, two calls at once deadlock at ${describe(own.step.node)}.`;
+  if (keyed !== undefined && laterUpdate !== undefined)
+    return `If the row of ${describe(keyed.step.node)} exists, two calls at once deadlock at ${describe(laterUpdate.step.node)}.`;
   const isLockedBefore = oncePerPair(
     (insert: RowChange, table: string) =>
       findPair((one) => one.kind === 'update' && one.table === table, insert).length > 0,
@@ -296,7 +298,7 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
       const text = textOf(code, read.node);
       const seesOthers =
         AGGREGATE.test(text) || (kind === 'insert' && (!(BY_ID.test(text) || isGivenId(read)) || NEGATION.test(text)));
-      return seesOthers && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
+      return seesOthers && newlyShareTransaction(steps, step, read) && !followsFailureOf(step, read);
     };
     const later = indexOf(steps).queries.after(step);
     for (const read of later.filter((each) => each.action === 'read' && isCheck(each))) {
@@ -314,8 +316,8 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
 /** Whether a read's filter is its function's first parameter, and the caller passes only an id there. */
 function isGivenId({ node, frame: { fn, site } }: QueryStep): boolean {
   const filter = /\bwhere(?:: |\()(\w+)\s*[,})]/.exec(node.getText())?.[1] ?? '';
-  const given = site !== null && ts.isCallExpression(site) ? site.arguments[0]?.getText() : undefined;
-  return filter === fn.parameters[0]?.name.getText() && /^\{\s*_?id(?:: [\w.]+)?,?\s*\}$/.test(given ?? '');
+  const passed = site !== null && ts.isCallExpression(site) ? site.arguments[0]?.getText() : undefined;
+  return filter === fn.parameters[0]?.name.getText() && /^\{\s*_?id(?:: [\w.]+)?,?\s*\}$/.test(passed ?? '');
 }
 
 /** Whether a read is in the `catch` of a `try` that holds nothing but the write, so that it runs only without that write. */
@@ -383,7 +385,8 @@ function findStaleRead(steps: readonly Step[], isOpenAtStart: boolean): string |
   const readsTwice = ({ node }: QueryStep): boolean => /\.find(?:OrCreate|CreateFind)\(/.test(node.getText());
   const reads = queries.filter((step, at) => (step.action === 'read' || readsTwice(step)) && isOpenAt(step, at));
   const stale = reads.find(
-    (step, at) => readsTwice(step) || reads.slice(0, at + 1).some((earlier) => isNewlyJoined(steps, earlier, step)),
+    (step, at) =>
+      readsTwice(step) || reads.slice(0, at + 1).some((earlier) => newlyShareTransaction(steps, earlier, step)),
   );
   return stale === undefined ? null : describe(stale.node);
 }

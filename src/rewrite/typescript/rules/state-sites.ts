@@ -96,13 +96,13 @@ function accessEventOf(node: ts.Node): Event | null {
 }
 
 /** True for `save().finally(release)`. */
-function passesRelease({ expression, arguments: [given] }: ts.CallExpression): boolean {
+function passesRelease({ expression, arguments: [callback] }: ts.CallExpression): boolean {
   const callee = unwrap(expression);
   return (
     ts.isPropertyAccessExpression(callee) &&
     /^(?:finally|then)$/.test(callee.name.text) &&
-    given !== undefined &&
-    ts.isIdentifier(given) &&
-    /release|unlock/i.test(given.text)
+    callback !== undefined &&
+    ts.isIdentifier(callback) &&
+    /release|unlock/i.test(callback.text)
   );
 }

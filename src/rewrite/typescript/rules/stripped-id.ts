@@ -24,26 +24,27 @@ export function findStrippedClass(
   if (
     type === undefined ||
     !ts.isTypeReferenceNode(type) ||
-    !isValidatedWithout(context, file, type.typeName.getText())
+    !isValidatedWithoutId(context, file, type.typeName.getText())
   )
     return null;
   const project = projectOf(context.workspace);
   const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
-  const own = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
+  const decorators = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
   // Looks for a global pipe. One in a decorator, such as `@UsePipes(…)`, applies only there, so its text is removed first.
-  const isElsewhere = (other: string): boolean => {
+  const hasGlobalWhitelist = (other: string): boolean => {
     let text = isTestFile(other) ? '' : (project.source(other)?.text ?? '');
-    for (const decorator of text === '' ? [] : pipesIn(project.source(other))) text = text.replace(decorator, '');
+    for (const decorator of text === '' ? [] : pipeDecoratorsIn(project.source(other)))
+      text = text.replace(decorator, '');
     return hasWhitelist(text);
   };
   const applies =
-    own.some((each) => hasWhitelist(each.getText())) ||
-    project.filesMentioning('ValidationPipe', context.service.root).some(isElsewhere);
+    decorators.some((each) => hasWhitelist(each.getText())) ||
+    project.filesMentioning('ValidationPipe', context.service.root).some(hasGlobalWhitelist);
   const declared = applies ? project.findType(file, type.typeName.getText())?.node : undefined;
   return declared !== undefined && ts.isClassDeclaration(declared) ? declared : null;
 }
 
-function pipesIn(source: ts.SourceFile | null): readonly string[] {
+function pipeDecoratorsIn(source: ts.SourceFile | null): readonly string[] {
   const found: string[] = [];
   if (source !== null)
     walk(source, (node) => {
@@ -54,7 +55,7 @@ function pipesIn(source: ts.SourceFile | null): readonly string[] {
 }
 
 /** True for a class with decorated members and no `eventId` field, counting inherited members. */
-function isValidatedWithout(context: CodemodContext, file: string, name: string): boolean {
+function isValidatedWithoutId(context: CodemodContext, file: string, name: string): boolean {
   const fields = fieldsOf(context, file, name, 0);
   return fields.isDecorated && !fields.hasEventId;
 }

@@ -23,15 +23,15 @@ export function checkSwallowedWork(state: PlanState): boolean {
     findIn(node.catchClause, rejectsMessage) === undefined;
   const clause = ts.findAncestor(first, swallows)?.catchClause;
   if (clause === undefined || !isInside(clause, span.fn)) return false;
-  const later = steps.filter(mayFail).find((query) => {
+  const failing = steps.filter(mayFail).find((query) => {
     const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];
     // A write that the subscriber's own transaction already rolls back is no new loss.
     return earlier.some((each) => !isUndoneWith(state, each, query));
   });
-  if (later === undefined) return false;
+  if (failing === undefined) return false;
   const answer = verdict.ask(
     handlerQuestionId(state, 'swallowed'),
-    swallowedText(describe(later.node), describe(clause)),
+    swallowedText(describe(failing.node), describe(clause)),
     [ROLL_BACK_DELIVERY, ...(canKeep ? [keepChoice(state)] : [])],
   );
   return answer === 'keep';

@@ -4,7 +4,7 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isIndependentOfEvents, isReliedOn } from '../trace/background.js';
 import { flowOf, type Detached } from '../trace/flow.js';
-import { rowChangeOf, tablesReadBy, normalize } from '../trace/row-changes.js';
+import { rowChangeOf, tablesReadBy, normalizeTableName } from '../trace/row-changes.js';
 import {
   describe,
   isInFailurePath,
@@ -58,9 +58,9 @@ export function decideWait(state: PlanState, work: Detached): void {
   const inner = steps.filter((step) => isUnder(step, work));
   const isCaught = (step: Step): boolean =>
     flowOf(step, true).swallowers.some((each) => isUnder(each, { ...work, node }));
-  const isBrief = (step: Step): boolean =>
+  const isHarmless = (step: Step): boolean =>
     isQuery(step) ? step.action === 'read' && !sharesLoop(step, step) && isCaught(step) : step.kind !== 'external';
-  if (code.isJoined && inner.some(isPublish) && inner.every(isBrief))
+  if (code.isJoined && inner.some(isPublish) && inner.every(isHarmless))
     verdict.assume(
       question,
       WAIT.value,
@@ -105,7 +105,7 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
   const inner = steps.filter((step) => isUnder(step, work));
   const others = steps.filter(isQuery).filter((step) => !inner.includes(step));
   const events = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
-  const isApart = (query: QueryStep): boolean =>
+  const isIndependent = (query: QueryStep): boolean =>
     query.enlistment === 'needed' &&
     (!query.isLazy || useOf(query.node).isStarted || useOf(query.node).kind === 'awaited') &&
     flowOf(query, true).isUnawaited &&
@@ -118,7 +118,7 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
     !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&
     !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
     !inner.some(isPublish) &&
-    inner.filter(isQuery).every(isApart) &&
+    inner.filter(isQuery).every(isIndependent) &&
     isDeferrable(work) &&
     !isReliedOn(work) &&
     !isInFailurePath(work) &&
@@ -168,5 +168,7 @@ function sharesNoTable(state: PlanState, query: QueryStep, others: readonly Quer
 function tablesOf({ code, findings }: PlanState, step: QueryStep): readonly string[] {
   if (step.action !== 'write') return tablesReadBy(code, step.node);
   const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
-  return [rowChangeOf(code, step)?.table ?? '', normalize(write?.target ?? '')].filter((table) => table !== '');
+  return [rowChangeOf(code, step)?.table ?? '', normalizeTableName(write?.target ?? '')].filter(
+    (table) => table !== '',
+  );
 }

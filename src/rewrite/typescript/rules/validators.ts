@@ -15,7 +15,7 @@ export function checkValidators({ code, findings, steps, verdict }: PlanState): 
     ...writes.flatMap(({ root }) => /(\w+)\W*$/.exec(root.getText())?.[1] ?? []),
   ].map(toModelName);
   const validator = findQueryingValidators(code, null).find((node) => {
-    const owner = toModelName(ownerOf(node));
+    const owner = toModelName(modelNameAround(node));
     return models.some((name) =>
       owner === '' ? node.getSourceFile().text.toLowerCase().includes(name) : name === owner,
     );
@@ -28,7 +28,7 @@ export function checkValidators({ code, findings, steps, verdict }: PlanState): 
 }
 
 /** Returns the name of the model or schema that a validator is written in, or '' if that has none. */
-function ownerOf(validator: ts.Node): string {
+function modelNameAround(validator: ts.Node): string {
   for (let node = validator; !ts.isSourceFile(node); node = node.parent) {
     const call = ts.isCallExpression(node)
       ? /^(?:(\w+)\.(?:init|path)\(|[\w.]*\b(?:define|model)\(\s*['"](\w+))/.exec(node.getText())
@@ -60,8 +60,8 @@ export const findQueryingValidators = oncePerService((code: Code, _: null): read
     [/\bvalidate['"]?\s*[:/]|\.path\(/, /\bvalidate\b/, /Schema\b|\.(?:define|init)\(|@(?:Column|Table)\b/],
     isValidator,
   ).filter((node) =>
-    (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((given) =>
-      originOf(code, given).nodes.some(isQuery),
+    (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((validator) =>
+      originOf(code, validator).nodes.some(isQuery),
     ),
   );
 });

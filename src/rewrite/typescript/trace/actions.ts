@@ -56,10 +56,13 @@ export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTe
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
-  const runnable = node.arguments.map(unwrap).flatMap((given, index) => {
-    const [tracked] = ts.isCallExpression(given) && code.generatedName(given) === 'waitFor' ? given.arguments : [];
-    const written = tracked ?? given;
-    return hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null ? { index, written } : [];
+  const runnable = node.arguments.map(unwrap).flatMap((argument, index) => {
+    const [tracked] =
+      ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor' ? argument.arguments : [];
+    const callback = tracked ?? argument;
+    return hasEffects || isFunctionNode(callback) || callbackKind(node, call, index) !== null
+      ? { index, written: callback }
+      : [];
   });
   const role = externalRole(node, call);
   const isLocal =
@@ -72,11 +75,11 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({
   isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),
   /** The first decorator that changes when, or in which transaction, the function runs. */
-  decorator: otherDecoratorsOf(fn).find(changesRun),
+  decorator: otherDecoratorsOf(fn).find(changesExecution),
 }));
 
 /** True if a decorator changes timing or transaction. For `@OnEvent`, only the options count, not the event name. */
-function changesRun({ expression }: ts.Decorator): boolean {
+function changesExecution({ expression }: ts.Decorator): boolean {
   const isListener = ts.isCallExpression(expression) && expression.expression.getText() === 'OnEvent';
   const parts = isListener ? expression.arguments.slice(1) : [expression];
   return parts.some((part) => /Transaction|RequestContext|async|nextTick|promisify/.test(part.getText()));

@@ -7,38 +7,38 @@ import { findVariable, referencedNames } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { follow, propertyOf, toPattern, type Bound } from './constants.js';
-import { topLevel } from './top-level.js';
+import { resolveTopLevel } from './top-level.js';
 import { assignedTo } from '../../../editing/outline.js';
 
 const MAX_DEPTH = 8;
 const MAX_ALTERNATIVES = 12;
 
 /** Returns each string that an expression can be, with `*` for unknown parts: `(paid ? 'a.' : 'b.') + id` gives `a.*` and `b.*`. */
-export function toPatterns(code: Code, given: Bound | null, depth = 0): readonly string[] {
-  if (given === null || depth > MAX_DEPTH) return ['*'];
+export function toPatterns(code: Code, bound: Bound | null, depth = 0): readonly string[] {
+  if (bound === null || depth > MAX_DEPTH) return ['*'];
   // Memoized, because repeated `topic = topic + suffix` would otherwise take exponential time.
-  return getOrMake(knownPatterns(code)(given.node, given.frame), depth, () => findPatterns(code, given, depth));
+  return getOrMake(knownPatterns(code)(bound.node, bound.frame), depth, () => findPatterns(code, bound, depth));
 }
 
 const knownPatterns = oncePerObject((_: Code) =>
   oncePerPair((_node: ts.Node, _frame: Bound['frame']) => new Map<number, readonly string[]>()),
 );
 
-function findPatterns(code: Code, given: Bound, depth: number): readonly string[] {
-  const { node, frame } = followFurther(code, given);
-  const of = (part: ts.Expression): readonly string[] => toPatterns(code, { node: part, frame }, depth + 1);
-  const joined = (parts: readonly (readonly string[])[]): readonly string[] =>
+function findPatterns(code: Code, bound: Bound, depth: number): readonly string[] {
+  const { node, frame } = followFurther(code, bound);
+  const patternsOf = (part: ts.Expression): readonly string[] => toPatterns(code, { node: part, frame }, depth + 1);
+  const concat = (parts: readonly (readonly string[])[]): readonly string[] =>
     parts.reduce((heads, tails) => limited(heads.flatMap((head) => tails.map((tail) => head + tail))), ['']);
-  if (ts.isConditionalExpression(node)) return limited([...of(node.whenTrue), ...of(node.whenFalse)]);
+  if (ts.isConditionalExpression(node)) return limited([...patternsOf(node.whenTrue), ...patternsOf(node.whenFalse)]);
   if (ts.isTemplateExpression(node))
-    return joined([
+    return concat([
       [node.head.text],
-      ...node.templateSpans.flatMap((each) => [of(each.expression), [each.literal.text]]),
+      ...node.templateSpans.flatMap((each) => [patternsOf(each.expression), [each.literal.text]]),
     ]);
   if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken)
-    return joined([of(node.left), of(node.right)]);
+    return concat([patternsOf(node.left), patternsOf(node.right)]);
   const values = ts.isIdentifier(node) ? assignedValues(node) : [];
-  return values.length > 0 ? limited(values.flatMap(of)) : [toPattern(code, { node, frame })];
+  return values.length > 0 ? limited(values.flatMap(patternsOf)) : [toPattern(code, { node, frame })];
 }
 
 /** Deduplicates patterns. Returns just `*` if one of them is `*`, or if there are too many. */
@@ -65,9 +65,9 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
 }
 
 /** Resolves an expression to its definition like `follow`, and also through CommonJS, namespaces, destructuring, `freeze` and class constants. */
-export function followFurther(code: Code, given: Bound, depth = 0): Bound {
-  const value = follow(code, given);
-  const next = depth > MAX_DEPTH ? null : stepFrom(code, value, depth + 1);
+export function followFurther(code: Code, bound: Bound, depth = 0): Bound {
+  const value = follow(code, bound);
+  const next = depth > MAX_DEPTH ? null : followOnce(code, value, depth + 1);
   return next === null ? value : followFurther(code, next, depth + 1);
 }
 
@@ -80,11 +80,11 @@ export function fieldOf(code: Code, object: Bound, name: string, depth = 0): Bou
   if (assigned !== undefined) return again === undefined && isAtTop(assigned) ? { node: assigned, frame: null } : null;
   const whole = wholeExportOf(source);
   if (whole !== null) return depth > MAX_DEPTH ? null : fieldOf(code, whole, name, depth + 1);
-  const declaration = topLevel(code, source.fileName, name, 1);
+  const declaration = resolveTopLevel(code, source.fileName, name, 1);
   return declaration !== null && ts.isIdentifier(declaration.name) ? { node: declaration.name, frame: null } : null;
 }
 
-function stepFrom(code: Code, { node, frame }: Bound, depth: number): Bound | null {
+function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | null {
   if (ts.isCallExpression(node) && node.expression.getText() === 'Object.freeze')
     return node.arguments[0] === undefined ? null : { node: node.arguments[0], frame };
   if (ts.isPropertyAccessExpression(node))
@@ -129,8 +129,8 @@ function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
 
 /** Returns the values assigned to `exports.<name>`, then any assigned to `module.exports`, which may replace them. */
 function exportsIn(source: ts.SourceFile, name: string): readonly ts.Expression[] {
-  const own = assignmentsIn(source, [`exports.${name}`, `module.exports.${name}`]);
-  return own.length === 0 ? [] : [...own, ...assignmentsIn(source, ['module.exports'])];
+  const named = assignmentsIn(source, [`exports.${name}`, `module.exports.${name}`]);
+  return named.length === 0 ? [] : [...named, ...assignmentsIn(source, ['module.exports'])];
 }
 
 function wholeExportOf(source: ts.SourceFile): Bound | null {

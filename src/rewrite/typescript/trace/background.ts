@@ -13,7 +13,8 @@ import { useOf } from './uses.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 
 /** Functions known to run their callback. Others may only store it, as `tasks.push` and `stream.on` do. */
-const STARTERS = /^(?:then|catch|finally|forEach|map|all|allSettled|setTimeout|setImmediate|nextTick|queueMicrotask)$/;
+const CALLBACK_RUNNERS =
+  /^(?:then|catch|finally|forEach|map|all|allSettled|setTimeout|setImmediate|nextTick|queueMicrotask)$/;
 
 /** True if the call path to a write or a publish passes through `node`. */
 export function leadsTo(node: ts.Node, effect: Write | Publish): boolean {
@@ -23,9 +24,9 @@ export function leadsTo(node: ts.Node, effect: Write | Publish): boolean {
 
 /**
  * True if a call with a discarded result starts queries or publishes that the transaction should not await: its steps (`inner`) include a
- * timer or remote call, a promise is lost, or tracing it gave a refusal (`hasObstacle`). A call of registered listeners also counts.
+ * timer or remote call, a promise is lost, or tracing it gave a refusal (`hasRefusal`). A call of registered listeners also counts.
  */
-export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[], hasObstacle: boolean): boolean {
+export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[], hasRefusal: boolean): boolean {
   const { node, frame } = call;
   if (inner.length === 0 || !ts.isCallExpression(node)) return false;
   const use = useOf(node);
@@ -33,12 +34,12 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly Step[]
   if (use.kind !== 'discarded' || use.node !== node || isReliedOn(call)) return false;
   if (callsListeners(code, node, frame)) return work.length > 0 || inner.some(({ kind }) => kind === 'external');
   if (work.length === 0) return false;
-  if (code.resolved(node)?.callee.kind !== 'project' && !STARTERS.test(methodOf(node))) return false;
+  if (code.resolved(node)?.callee.kind !== 'project' && !CALLBACK_RUNNERS.test(methodOf(node))) return false;
   const flows = work.map((step) => flowOf(step, true));
   const isHere = (level: Level | null): boolean => level?.frame === call.frame && isUnder(level, call);
   return (
     flows.every(({ detached, lost }) => [...detached, lost].some(isHere)) &&
-    (hasObstacle || inner.some(({ kind }) => kind === 'external') || flows.some(({ lost }) => lost !== null))
+    (hasRefusal || inner.some(({ kind }) => kind === 'external') || flows.some(({ lost }) => lost !== null))
   );
 }
 
@@ -48,8 +49,8 @@ export function isReliedOn(call: Level): boolean {
   const isShared = (target: ts.Expression): boolean =>
     target.getText().startsWith('this.') ||
     (ts.isIdentifier(target) && !isInside(findVariable(target, target.text) ?? fn.parent, fn));
-  const notesStart = (node: ts.BinaryExpression): boolean => isShared(node.left) && !isInside(node, call.node);
-  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(notesStart);
+  const marksStart = (node: ts.BinaryExpression): boolean => isShared(node.left) && !isInside(node, call.node);
+  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(marksStart);
 }
 
 /** True if, without `call`, every event is still published and still has a write to commit with. */

@@ -6,7 +6,7 @@ import { ancestorsOf, sharesLoop, type Frame, type Level } from './trace.js';
 import { countComparison } from './limits.js';
 
 /** Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none. */
-export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
+export function commonFrameOf(first: Level, second: Level): readonly [Level, Level] | null {
   countComparison(first.frame);
   let { frame: one, node: inOne } = first;
   let { frame: other, node: inOther } = second;
@@ -31,14 +31,14 @@ function depthOf(frame: Frame): number {
 /** True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when unsure. */
 export function cannotFollow(first: Level, second: Level): boolean {
   if (sharesLoop(first, second)) return false;
-  const meeting = meetingOf(first, second);
+  const meeting = commonFrameOf(first, second);
   if (meeting === null) return false;
   const [one, other] = meeting;
-  return getOrMake(knownOrders(one.frame, one.node), other.node, () => excludes(one, other));
+  return getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other));
 }
 
 /** Memoizes `excludes`: many pairs of steps go through the same two call sites. */
-const knownOrders = oncePerPair((_frame: Frame, _first: ts.Node) => new Map<ts.Node, boolean>());
+const knownExclusions = oncePerPair((_frame: Frame, _first: ts.Node) => new Map<ts.Node, boolean>());
 
 function excludes(one: Level, other: Level): boolean {
   const around = [one.node, ...ancestorsOf(one)];
@@ -51,11 +51,11 @@ function excludes(one: Level, other: Level): boolean {
     ts.isTryStatement(node) &&
     !isInside(other.node, node.tryBlock) &&
     (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
-  return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && leaves(node, other.node));
+  return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
 }
 
 /** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */
-function leaves(block: ts.Node, node: ts.Node): boolean {
+function exitsPast(block: ts.Node, node: ts.Node): boolean {
   if (ts.isReturnStatement(block) || ts.isThrowStatement(block)) return true;
   const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;
   if (last === undefined) return false;

@@ -15,30 +15,30 @@ export function findBridgeListeners(
   verdict: Verdict,
 ): readonly FunctionNode[] | null {
   // Where each finding's call path continues after this emit: a place inside a bridge.
-  const bridged = findings.flatMap(({ publish }) =>
+  const bridgeSpans = findings.flatMap(({ publish }) =>
     publish.path.flatMap((site, index) =>
       isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
     ),
   );
-  if (bridged.length === 0) return null;
+  if (bridgeSpans.length === 0) return null;
   const [{ handler } = { handler: null }] = findings;
   const published = code.context.analysis.result.findings
     .filter(
       (each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
     )
     .map(({ publish }) => publish.destination);
-  const own = deliveries.filter(
+  const relevant = deliveries.filter(
     ({ destination, listeners }) =>
       published.includes(destination) ||
-      listeners.some((listener) => bridged.some((inner) => isWithin(inner, listener.span))),
+      listeners.some((listener) => bridgeSpans.some((inner) => isWithin(inner, listener.span))),
   );
   const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
   const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
   // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the listeners.
-  if (own.some(({ destination }) => destination === null || isHeardBySaga(destination)))
+  if (relevant.some(({ destination }) => destination === null || isHeardBySaga(destination)))
     verdict.refuse(
       'bridge',
       `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
     );
-  return own.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
+  return relevant.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
 }

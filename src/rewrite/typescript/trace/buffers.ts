@@ -19,7 +19,7 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     const visit = (node: ts.Node): void => {
       if (!ts.isIdentifier(node)) {
         const owner = ts.findAncestor(node, ts.isClassLike);
-        if (owner !== undefined && isBuffer(owner, node.getText()) && isShared(owner, call)) found ??= node;
+        if (owner !== undefined && isBuffer(owner, node.getText()) && outlivesRequest(owner, call)) found ??= node;
       } else found ??= searchVariable(node, at);
     };
     namesIn(root).forEach(visit);
@@ -30,15 +30,17 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     const fn = declaration === null ? null : enclosingFunction(declaration);
     if (declaration === null) return null;
     if (fn === null) return isBuffer(name.getSourceFile(), name.text) ? name : null;
-    let own: Frame | null = at;
-    while (own !== null && own.fn !== fn) own = own.parent;
+    let declaringFrame: Frame | null = at;
+    while (declaringFrame !== null && declaringFrame.fn !== fn) declaringFrame = declaringFrame.parent;
     // A closure variable of a factory function that has already returned.
-    if (own === null) return isInRequest(fn, at) || !isBuffer(fn, name.text) ? null : name;
+    if (declaringFrame === null) return isNestedIn(fn, at) || !isBuffer(fn, name.text) ? null : name;
     const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
     if (holder === undefined || !ts.isVariableDeclaration(holder))
-      return own.site === null || own.parent === null ? null : searchAll(givenTo(own.site, own), own.parent);
+      return declaringFrame.site === null || declaringFrame.parent === null
+        ? null
+        : searchAll(parameterSources(declaringFrame.site, declaringFrame), declaringFrame.parent);
     const loop = holder.parent.parent;
-    return searchAll([ts.isForOfStatement(loop) ? loop.expression : (holder.initializer ?? [])].flat(), own);
+    return searchAll([ts.isForOfStatement(loop) ? loop.expression : (holder.initializer ?? [])].flat(), declaringFrame);
   };
   const searchAll = (nodes: readonly ts.Node[], at: Frame): ts.Node | null =>
     nodes.reduce<ts.Node | null>((found, node) => found ?? search(node, at), null);
@@ -58,18 +60,18 @@ const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => {
 });
 
 /** Returns where a frame's parameters come from: the call's arguments, or for a callback the callee, such as `list.forEach`. */
-function givenTo(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
+function parameterSources(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
   if (!ts.isCallExpression(site)) return [];
   return kind === 'call' ? site.arguments : [site.expression];
 }
 
 /** True if `fn` is nested in the frame's function. */
-function isInRequest(fn: ts.Node, frame: Frame): boolean {
+function isNestedIn(fn: ts.Node, frame: Frame): boolean {
   return fn.pos >= frame.fn.pos && fn.end <= frame.fn.end;
 }
 
 /** True for the publisher's own class or a Nest class. An aggregate also collects events, but only for one request. */
-function isShared(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
+function outlivesRequest(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
   return (
     owner === ts.findAncestor(call, ts.isClassLike) || decoratorNames(owner).some((name) => NEST_CLASSES.test(name))
   );

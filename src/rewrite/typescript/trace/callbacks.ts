@@ -40,8 +40,8 @@ export function isIteration(site: ts.Expression): boolean {
 /** Whether a call returns the list of its callback's promises, as opposed to one promise for them all. */
 export function returnsList(site: ts.Expression): boolean {
   if (!ts.isCallExpression(site)) return false;
-  const isOfList = /^(?:map|flatMap)$/.test(methodOf(site)) && site.arguments.length === 1;
-  return isOfList || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
+  const isArrayMap = /^(?:map|flatMap)$/.test(methodOf(site)) && site.arguments.length === 1;
+  return isArrayMap || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
 }
 
 /** Functions whose promise settles when those of their callbacks have. They share no queue or lock between calls. */
@@ -55,24 +55,25 @@ const COMBINATORS =
 export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {
   if (!/^(?:awaited|returned)$/.test(useOf(node).kind)) return null;
   const module = call?.callee.kind === 'external' ? call.callee.module : '';
-  return COMBINATORS.test(`${module}:${methodOf(node)}`) || isOwnLimiter(node) ? 'awaited' : 'unknown';
+  return COMBINATORS.test(`${module}:${methodOf(node)}`) || isLocalLimiter(node) ? 'awaited' : 'unknown';
 }
 
 /** True for a local `const limit = pLimit(…)` or `new PQueue(…)`, which no other request shares. */
-function isOwnLimiter({ expression }: ts.CallExpression): boolean {
+function isLocalLimiter({ expression }: ts.CallExpression): boolean {
   const callee = unwrap(expression);
   const name = ts.isPropertyAccessExpression(callee) && callee.name.text === 'add' ? callee.expression : callee;
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
-  const made = declaration !== null && !ts.isParameter(declaration) ? declaration.initializer?.getText() : undefined;
+  const creation =
+    declaration !== null && !ts.isParameter(declaration) ? declaration.initializer?.getText() : undefined;
   return (
-    /^(?:pLimit|limit|new PQueue)\(/i.test(made ?? '') &&
+    /^(?:pLimit|limit|new PQueue)\(/i.test(creation ?? '') &&
     declaration !== null &&
     enclosingFunction(declaration) !== null
   );
 }
 
 /** True for `list.push(x)` where `list = []` is declared in a function on the current call stack. */
-export function fillsOwnList(node: ts.CallExpression, frame: Frame): boolean {
+export function fillsLocalList(node: ts.CallExpression, frame: Frame): boolean {
   const name = /^([\w$]+)\.push$/.exec(node.expression.getText())?.[1];
   const list = name === undefined || node.arguments.length !== 1 ? null : findVariable(node, name);
   if (list === null || !ts.isVariableDeclaration(list) || list.initializer?.getText() !== '[]') return false;

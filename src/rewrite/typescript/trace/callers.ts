@@ -26,11 +26,11 @@ export function findTransactionCallers(code: Code, findings: HandlerFindings): r
   const isHandedIn = findings
     .flatMap(({ writes }) => writes.flatMap(transactionsOf))
     .every((transaction) => transaction !== null && !isWithin(transaction.span, handler.span));
-  return (fn !== null && isHandedIn ? callersOf(code, fn, 0) : null) ?? [];
+  return (fn !== null && isHandedIn ? findOpeningCallers(code, fn, 0) : null) ?? [];
 }
 
 /** Returns the callers that open the transactions passed to `fn`, tests aside. Null if `fn` has no caller, or one passes no transaction. */
-function callersOf(code: Code, fn: FunctionNode, depth: number): readonly TransactionCaller[] | null {
+function findOpeningCallers(code: Code, fn: FunctionNode, depth: number): readonly TransactionCaller[] | null {
   const calls = [...new Set(code.callersOf(fn))].filter((call) => !isTestFile(fileOf(call)));
   const found = calls.map((call) => (depth < MAX_DEPTH ? openersOf(code, call, depth) : null));
   if (found.length === 0 || found.includes(null)) return null;
@@ -52,11 +52,11 @@ function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly
     const fn = opener === null ? null : enclosingFunction(opener);
     if (opener !== null && fn !== null) return [{ fn, anchors: [opener, call] }];
   }
-  const through = passed
+  const forwarder = passed
     .filter(ts.isParameter)
     .map(({ parent }) => parent)
     .findLast(isFunctionNode);
-  return through === undefined ? null : callersOf(code, through, depth + 1);
+  return forwarder === undefined ? null : findOpeningCallers(code, forwarder, depth + 1);
 }
 
 /** True for a call on an ORM's object (`findChain`) that opens a transaction. */

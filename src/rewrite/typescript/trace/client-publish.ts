@@ -25,11 +25,11 @@ export function findClientPublish(
 }
 
 /** Returns a client without the `capture` and `noteSend` that earlier rewrites have put around it. */
-function bareClient(code: Code, written: ts.Expression): ts.Expression {
-  const node = unwrap(written);
+function bareClient(code: Code, expression: ts.Expression): ts.Expression {
+  const node = unwrap(expression);
   const isWrap = ts.isCallExpression(node) && /^(?:capture|noteSend)$/.test(code.generatedName(node) ?? '');
   const inner = isWrap ? node.arguments.at(-1) : undefined;
-  return inner === undefined ? written : bareClient(code, inner);
+  return inner === undefined ? expression : bareClient(code, inner);
 }
 
 /** True if a condition mentions the publish's client or its connection state, as `!this.channel` and `isConnected` do. */

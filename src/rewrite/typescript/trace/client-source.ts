@@ -29,7 +29,10 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
   };
 
   // Each helper below returns source text for the route file, or null. `isWhole`: the member is the client itself, not a part of its options.
-  const injected = (member: ts.ParameterDeclaration | ts.PropertyDeclaration, isWhole: boolean): string | null => {
+  const renderInjected = (
+    member: ts.ParameterDeclaration | ts.PropertyDeclaration,
+    isWhole: boolean,
+  ): string | null => {
     const token = tokenOf(member);
     const owner = ts.findAncestor(member, ts.isClassLike);
     if (token === null || owner === undefined || !decoratorNames(owner).some((name) => NEST_CLASSES.test(name)))
@@ -40,7 +43,7 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     return ts.isStringLiteralLike(token) || addImport(name, member) ? `find(${token.getText()})` : null;
   };
 
-  const ofField = (node: ts.PropertyAccessExpression, depth: number): string | null => {
+  const renderField = (node: ts.PropertyAccessExpression, depth: number): string | null => {
     const member = memberOf(node);
     if (member === undefined) return null;
     const options = injectionsOf(node).find(({ expression }) => expression.getText() === 'Client')?.arguments[0];
@@ -53,20 +56,20 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
       (each) => each ?? [],
     );
     const [value] = values;
-    if (value === undefined) return injected(member, depth === 0 && node === unwrap(client));
+    if (value === undefined) return renderInjected(member, depth === 0 && node === unwrap(client));
     const isSetOnce = values.length === 1 && !ts.isParameter(member) && runsAtStart(value);
-    return isSetOnce && isSelfContained(node, value) ? render(value, depth + 1) : null;
+    return isSetOnce && needsNoSetup(node, value) ? render(value, depth + 1) : null;
   };
 
-  const ofName = (node: ts.Identifier, depth: number): string | null => {
+  const renderName = (node: ts.Identifier, depth: number): string | null => {
     const declaration = findVariable(node, node.text);
     if (declaration === null) return GLOBALS.test(node.text) || addImport(node.text, node) ? node.text : null;
     if (ts.isParameter(declaration))
-      return ts.isConstructorDeclaration(declaration.parent) ? injected(declaration, false) : null;
+      return ts.isConstructorDeclaration(declaration.parent) ? renderInjected(declaration, false) : null;
     if (ts.findAncestor(declaration, isFunctionNode) === undefined && addImport(node.text, node)) return node.text;
     const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
     const value = isConstant ? declaration.initializer : undefined;
-    return value !== undefined && isSelfContained(node, value) ? render(value, depth + 1) : null;
+    return value !== undefined && needsNoSetup(node, value) ? render(value, depth + 1) : null;
   };
 
   const render = (root: ts.Expression, depth: number): string | null => {
@@ -74,8 +77,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     const parts: [ts.Node, string | null][] = [];
     const visit = (node: ts.Node): void => {
       if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
-        parts.push([node, ofField(node, depth)]);
-      else if (ts.isIdentifier(node) && isReference(node)) parts.push([node, ofName(node, depth)]);
+        parts.push([node, renderField(node, depth)]);
+      else if (ts.isIdentifier(node) && isReference(node)) parts.push([node, renderName(node, depth)]);
       else if (node.kind === ts.SyntaxKind.ThisKeyword || node.kind === ts.SyntaxKind.SuperKeyword)
         parts.push([node, null]);
       else node.forEachChild(visit);
@@ -102,7 +105,7 @@ function inPlaceOf(node: ts.Node, text: string): string {
 }
 
 /** True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`. */
-function isSelfContained(reference: ts.Expression, value: ts.Expression): boolean {
+function needsNoSetup(reference: ts.Expression, value: ts.Expression): boolean {
   if (findIn(value, ts.isCallOrNewExpression) === undefined) return true;
   const members = new Set<string>();
   const declaration = ts.isIdentifier(reference) ? findVariable(reference, reference.text) : null;

@@ -31,8 +31,8 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
     const source = sourceOf(lineageOf(code, each), node.name.text);
     if (source === null) return [null];
     if (made === null || !ts.isParameter(source)) return [injectedToken(source)];
-    const given = ts.isNewExpression(made.node) ? argumentFor(made.node, source) : undefined;
-    return given === undefined ? [null] : findTokens(code, { node: given, frame: made.frame }, depth + 1);
+    const argument = ts.isNewExpression(made.node) ? argumentFor(made.node, source) : undefined;
+    return argument === undefined ? [null] : findTokens(code, { node: argument, frame: made.frame }, depth + 1);
   });
   return tokens.length === 0 ? [null] : tokens;
 }
@@ -45,9 +45,9 @@ function receiverOf(
 ): { readonly known: Class; readonly made: Bound | null } {
   let known = owner;
   const narrow = (other: Class | undefined): boolean => {
-    const isBelow = other !== undefined && lineageOf(code, other).includes(known);
-    if (isBelow) known = other;
-    return isBelow;
+    const isSubclass = other !== undefined && lineageOf(code, other).includes(known);
+    if (isSubclass) known = other;
+    return isSubclass;
   };
   for (let frame = start; frame !== null && frame.site !== null; frame = frame.parent) {
     if (ts.isArrowFunction(frame.fn) && !ts.isPropertyDeclaration(frame.fn.parent)) continue;
@@ -81,14 +81,18 @@ function sourceOf(lineage: readonly Class[], field: string): Member | null {
   const [value, other] = assigned;
   if (other !== undefined) return null;
   if (value === undefined)
-    return declared !== undefined && ts.isParameter(declared) ? handedDown(lineage, declared) : (declared ?? null);
+    return declared !== undefined && ts.isParameter(declared)
+      ? followSuperCalls(lineage, declared)
+      : (declared ?? null);
   const parameter = parameterOf(value);
-  const isAlways = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
-  return isAlways && (declared === undefined || declared === parameter) ? handedDown(lineage, parameter) : null;
+  const isUnconditional = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
+  return isUnconditional && (declared === undefined || declared === parameter)
+    ? followSuperCalls(lineage, parameter)
+    : null;
 }
 
 /** Follows a base constructor's parameter through each subclass's `super(…)` to the most derived constructor. Null if one does not forward it. */
-function handedDown(lineage: readonly Class[], start: ts.ParameterDeclaration): ts.ParameterDeclaration | null {
+function followSuperCalls(lineage: readonly Class[], start: ts.ParameterDeclaration): ts.ParameterDeclaration | null {
   const below = lineage.slice(0, lineage.indexOf(start.parent.parent as Class)).reverse();
   let parameter: ts.ParameterDeclaration | null = start;
   for (const { body } of below.flatMap(({ members }) => members.filter(ts.isConstructorDeclaration))) {
@@ -97,8 +101,8 @@ function handedDown(lineage: readonly Class[], start: ts.ParameterDeclaration): 
         ts.isExpressionStatement(each) && ts.isCallExpression(each.expression) ? each.expression : [],
       )
       .find(({ expression }) => expression.kind === ts.SyntaxKind.SuperKeyword);
-    const given: ts.Expression | undefined = call && parameter ? argumentFor(call, parameter) : undefined;
-    parameter = given === undefined ? null : parameterOf(given);
+    const argument: ts.Expression | undefined = call && parameter ? argumentFor(call, parameter) : undefined;
+    parameter = argument === undefined ? null : parameterOf(argument);
   }
   return parameter;
 }

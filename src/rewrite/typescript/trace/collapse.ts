@@ -8,7 +8,12 @@ import { isPublish, isQuery, type Frame, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
 /** Returns a call's traced steps (`inner`), merged into one external step (a call that may leave the process) if none queries or publishes. */
-export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpression, frame: Frame): readonly Step[] {
+export function collapseSteps(
+  code: Code,
+  inner: readonly Step[],
+  node: ts.CallExpression,
+  frame: Frame,
+): readonly Step[] {
   if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
   if (roles.length === 0 || roles.includes('background')) return inner;
@@ -19,13 +24,13 @@ export function collapse(code: Code, inner: readonly Step[], node: ts.CallExpres
     (step.kind !== 'external' ||
       (!isAsync(step.frame.fn) &&
         (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isCallOnLocalValue(code, step))));
-  const isKnown = (step: Step): boolean =>
+  const hasKnownEffect = (step: Step): boolean =>
     step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
-  const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(isKnown));
+  const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
   if (isValue && inner.every(isPlainValue)) return inner.filter((step) => step.kind !== 'external');
   // The merged role is 'broker' if the call only connects or disconnects, perhaps with timers. Otherwise it is the first of the list below.
-  const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
-  const role = isUpkeep
+  const onlyConnects = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
+  const role = onlyConnects
     ? 'broker'
     : ((['queue', 'answer', 'loader'] as const).find((each) => roles.includes(each)) ?? 'other');
   const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));

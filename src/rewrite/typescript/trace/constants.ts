@@ -4,7 +4,7 @@ import { unwrap } from '../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { fileOf, type Frame } from './trace.js';
-import { topLevel } from './top-level.js';
+import { resolveTopLevel } from './top-level.js';
 
 /** An expression, and the call frame that binds its parameters to arguments. The frame is null if no call is known. */
 export interface Bound {
@@ -15,8 +15,8 @@ export interface Bound {
 const MAX_DEPTH = 12;
 
 /** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
-export function toPattern(code: Code, given: Bound | null, depth = 0): string {
-  const value = given === null || depth > MAX_DEPTH ? null : follow(code, given);
+export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
+  const value = bound === null || depth > MAX_DEPTH ? null : follow(code, bound);
   if (value === null) return '*';
   const { node, frame } = value;
   if (ts.isStringLiteralLike(node)) return node.text;
@@ -28,8 +28,8 @@ export function toPattern(code: Code, given: Bound | null, depth = 0): string {
 }
 
 /** Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the value. */
-export function follow(code: Code, { node: written, frame }: Bound, depth = 0): Bound {
-  const node = unwrap(written);
+export function follow(code: Code, { node: wrapped, frame }: Bound, depth = 0): Bound {
+  const node = unwrap(wrapped);
   const next =
     depth > MAX_DEPTH
       ? null
@@ -51,7 +51,7 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
     if (property !== undefined && ts.isShorthandPropertyAssignment(property)) return { node: property.name, frame };
     return property !== undefined && ts.isPropertyAssignment(property) ? { node: property.initializer, frame } : null;
   }
-  const declaration = ts.isIdentifier(node) ? topLevel(code, fileOf(node), node.text) : null;
+  const declaration = ts.isIdentifier(node) ? resolveTopLevel(code, fileOf(node), node.text) : null;
   const member =
     declaration !== null && ts.isEnumDeclaration(declaration)
       ? declaration.members.find((each) => each.name.getText() === name)
@@ -61,23 +61,23 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
 
 /** Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise null. */
 function variableOf(code: Code, name: ts.Identifier, frame: Frame | null): Bound | null {
-  const declaration = findVariable(name, name.text) ?? topLevel(code, fileOf(name), name.text);
+  const declaration = findVariable(name, name.text) ?? resolveTopLevel(code, fileOf(name), name.text);
   if (declaration === null) return null;
   if (ts.isParameter(declaration)) {
-    let own = frame;
-    while (own !== null && own.fn !== declaration.parent) own = own.parent;
+    let declaringFrame = frame;
+    while (declaringFrame !== null && declaringFrame.fn !== declaration.parent) declaringFrame = declaringFrame.parent;
     if (
-      own?.kind !== 'call' ||
-      own.site === null ||
-      !ts.isCallExpression(own.site) ||
-      assignedNames(own.fn).has(name.text)
+      declaringFrame?.kind !== 'call' ||
+      declaringFrame.site === null ||
+      !ts.isCallExpression(declaringFrame.site) ||
+      assignedNames(declaringFrame.fn).has(name.text)
     )
       return null;
-    const given = own.site.arguments.slice(0, own.fn.parameters.indexOf(declaration) + 1);
-    const argument = given[own.fn.parameters.indexOf(declaration)];
-    return argument === undefined || given.some(ts.isSpreadElement) || declaration.dotDotDotToken
+    const leadingArgs = declaringFrame.site.arguments.slice(0, declaringFrame.fn.parameters.indexOf(declaration) + 1);
+    const argument = leadingArgs[declaringFrame.fn.parameters.indexOf(declaration)];
+    return argument === undefined || leadingArgs.some(ts.isSpreadElement) || declaration.dotDotDotToken
       ? null
-      : { node: argument, frame: own.parent };
+      : { node: argument, frame: declaringFrame.parent };
   }
   const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
   return isConstant && declaration.initializer !== undefined ? { node: declaration.initializer, frame } : null;

@@ -27,10 +27,10 @@ export function isRuledOut(node: ts.Node, frame: Frame): boolean {
 }
 
 const conditionsOf: (node: ts.Node) => readonly Condition[] = oncePerObject((node: ts.Node) =>
-  isFunctionNode(node) || ts.isSourceFile(node) ? [] : [...ownConditions(node), ...conditionsOf(node.parent)],
+  isFunctionNode(node) || ts.isSourceFile(node) ? [] : [...directConditions(node), ...conditionsOf(node.parent)],
 );
 
-function ownConditions(node: ts.Node): readonly Condition[] {
+function directConditions(node: ts.Node): readonly Condition[] {
   const { parent } = node;
   if (ts.isIfStatement(parent) && node !== parent.expression)
     return [{ test: parent.expression, holds: node === parent.thenStatement }];
@@ -45,8 +45,8 @@ function ownConditions(node: ts.Node): readonly Condition[] {
     : [];
 }
 
-function constantOf(written: ts.Expression, frame: Frame): Constant {
-  const node = unwrap(written);
+function constantOf(wrapped: ts.Expression, frame: Frame): Constant {
+  const node = unwrap(wrapped);
   if (ts.isStringLiteralLike(node)) return { value: node.text };
   if (node.kind === ts.SyntaxKind.TrueKeyword) return { value: true };
   if (node.kind === ts.SyntaxKind.FalseKeyword) return { value: false };
@@ -88,7 +88,7 @@ function argumentFor(name: ts.Expression, { fn, site, parent, kind }: Frame): Co
   )
     return null;
   const argument = site.arguments[fn.parameters.indexOf(parameter)];
-  const given = argument === undefined ? { value: undefined } : constantOf(argument, parent);
-  if (given === null || given.value !== undefined || parameter.initializer === undefined) return given;
+  const passed = argument === undefined ? { value: undefined } : constantOf(argument, parent);
+  if (passed === null || passed.value !== undefined || parameter.initializer === undefined) return passed;
   return constantOf(parameter.initializer, { fn, site: null, parent, kind });
 }

@@ -33,7 +33,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const text = node.expression.getText();
   const method = methodOf(node);
   const callee = call?.callee ?? { kind: 'unknown' as const, text };
-  if (isTimeLimit(node) || (method === 'abort' && isTimeLimit(enclosingFunction(node)?.parent ?? node))) return null;
+  if (isAbortTimer(node) || (method === 'abort' && isAbortTimer(enclosingFunction(node)?.parent ?? node))) return null;
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
@@ -43,20 +43,20 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
-  if (callee.kind === 'unknown' && isOfLocalModule(node.expression, 0)) return null;
+  if (callee.kind === 'unknown' && isFromInProcessPackage(node.expression, 0)) return null;
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   // `kind` is what the code does with the result; `isStarted` means that it goes to `.then`, `Promise.all` or the like.
   const { kind, isStarted } = useOf(node);
-  const isUpkeep =
+  const isBrokerSetUp =
     BROKER_SET_UP.test(method) ||
     /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
     (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
   if (kind === 'value' && !isStarted)
     return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
   if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
-  if (isUpkeep) return 'broker';
+  if (isBrokerSetUp) return 'broker';
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text|arrayBuffer|blob)$/.test(method) && node.arguments.length === 0;
@@ -76,7 +76,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
 }
 
 /** True for `setTimeout(() => controller.abort(), ms)`, which has no external effect of its own. */
-function isTimeLimit(node: ts.Node): boolean {
+function isAbortTimer(node: ts.Node): boolean {
   return /^setTimeout\(\s*\(\) => [{\s]*\w+\.abort\(\)[;\s}]*,/.test(node.getText());
 }
 
@@ -112,8 +112,8 @@ function isAwaitedLater({ parent }: ts.CallExpression): boolean {
 /** True if a callback returns the call's result to an array method that uses it as a plain value, as in `list.filter(x => check(x))`. */
 export function isListValue(call: ts.Node): boolean {
   const fn = enclosingFunction(call);
-  const own = useOf(call);
-  if (fn === null || isAsync(fn) || own.kind !== 'returned' || own.isStarted) return false;
+  const use = useOf(call);
+  if (fn === null || isAsync(fn) || use.kind !== 'returned' || use.isStarted) return false;
   const host = fn.parent;
   if (!ts.isCallExpression(host)) return false;
   const { kind, isStarted } = useOf(host);
@@ -166,20 +166,21 @@ export function isInProcess(name: string): boolean {
 }
 
 /** True if a value comes only from `import()` or `require()` of a package without external effects. */
-function isOfLocalModule(written: ts.Expression, depth: number): boolean {
+function isFromInProcessPackage(written: ts.Expression, depth: number): boolean {
   const node = unwrap(written);
-  if (ts.isAwaitExpression(node) || ts.isPropertyAccessExpression(node)) return isOfLocalModule(node.expression, depth);
+  if (ts.isAwaitExpression(node) || ts.isPropertyAccessExpression(node))
+    return isFromInProcessPackage(node.expression, depth);
   if (ts.isCallExpression(node)) {
     const [name] = node.arguments;
     if (/^(?:import|require)$/.test(node.expression.getText()))
       return name !== undefined && ts.isStringLiteralLike(name) && isInProcess(name.text);
-    return isOfLocalModule(node.expression, depth);
+    return isFromInProcessPackage(node.expression, depth);
   }
   const found = ts.isIdentifier(node) && depth < MAX_ASSIGNMENTS ? findVariable(node, node.text) : null;
   const declaration = found !== null && ts.isBindingElement(found) && !found.initializer ? found.parent.parent : found;
   if (declaration === null || !ts.isVariableDeclaration(declaration)) return false;
   const values = [declaration.initializer ?? [], assignedTo(node.getSourceFile(), node.getText())].flat();
-  return values.length > 0 && values.every((value) => isOfLocalModule(value, depth + 1));
+  return values.length > 0 && values.every((value) => isFromInProcessPackage(value, depth + 1));
 }
 
 /** True for a library call whose purpose is to throw, such as `assert(…)` or `ctx.throw(…)`. */
@@ -191,9 +192,9 @@ export function isAssertion({ expression }: ts.CallExpression): boolean {
 export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: Frame): boolean {
   const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
-  const made = parameter.parent.parent;
-  const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === made);
-  return ts.isNewExpression(made) && made.expression.getText().endsWith('Promise') && !isInSpan;
+  const creation = parameter.parent.parent;
+  const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
+  return ts.isNewExpression(creation) && creation.expression.getText().endsWith('Promise') && !isInSpan;
 }
 
 export function isTelemetry({ expression }: ts.CallExpression): boolean {

@@ -8,7 +8,7 @@ import { methodOf } from './external-calls.js';
 import { useIn } from './passed-promises.js';
 import { ancestorsOf, isInFailurePath, levelsOf, type Frame, type Level, type Step } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
-import { isTrackableListener, tracksItself } from './listeners.js';
+import { isTrackableListener, isWrappedInWaitFor } from './listeners.js';
 
 /** A call whose promise is dropped. `callback` is set if a callback's promise is dropped, as in `list.forEach(async …)`. */
 export interface Detached extends Level {
@@ -51,7 +51,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let gathered: Use | null = null;
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const use = endAt(frame.chain, gathered ?? useIn(level));
+    const use = cutAtChainEnd(frame.chain, gathered ?? useIn(level));
     gathered = isPromise ? gatheredAfter(frame, use) : null;
     if (gathered !== null) {
       swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
@@ -60,9 +60,9 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     }
     const kind = kindIn(frame, use);
     if (hasResult) {
-      const rest = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-      if (use.isRead || rest === 'value' || (rest === 'returned' && frame.parent === null)) reader ??= level;
-      hasResult = rest === 'returned' && reader === null;
+      const resultUse = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+      if (use.isRead || resultUse === 'value' || (resultUse === 'returned' && frame.parent === null)) reader ??= level;
+      hasResult = resultUse === 'returned' && reader === null;
     }
     if (isPromise) swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
     if (!isPromise || kind === 'awaited')
@@ -71,8 +71,8 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     if (isPromise && (kind === 'discarded' || (kind === 'value' && canWait))) detached.push(level);
     else if (isPromise && kind === 'value') lost ??= level;
     isRunning = frame.fn.asteriskToken === undefined && (isRunning || isAsync(frame.fn));
-    const isLeft = isPromise && kind !== 'awaited' && kind !== 'returned';
-    isUnawaited ||= isLeft;
+    const isDropped = isPromise && kind !== 'awaited' && kind !== 'returned';
+    isUnawaited ||= isDropped;
     // Once the promise is dropped, its error no longer propagates.
     isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !RUNS_AT_ONCE.has(frame.kind);
     if (frame.parent === null || frame.site === null) continue;
@@ -80,16 +80,16 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
     const isList = frame.kind === 'map' && returnsList(frame.site);
     // `list.map(async …)` whose promises reach no awaited `Promise.all`.
-    const isLooseList = isList && isRunning && !isGathered(site);
-    if (frame.kind === 'for-each' || frame.kind === 'listener' || isLooseList) {
+    const isUnawaitedList = isList && isRunning && !isGathered(site);
+    if (frame.kind === 'for-each' || frame.kind === 'listener' || isUnawaitedList) {
       const callback = frame.argument ?? frame.fn;
-      const isTracked = useOf(callback).kind === 'tracked' || tracksItself(frame.fn);
+      const isTracked = useOf(callback).kind === 'tracked' || isWrappedInWaitFor(frame.fn);
       const canTrack =
-        isLooseList ||
+        isUnawaitedList ||
         (isRunning && isTrackableListener(level)) ||
         isForEach(frame.site) ||
         (isRunning && isIteration(frame.site));
-      if (isLooseList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
+      if (isUnawaitedList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
       if (isPromise && !isTracked && canTrack)
         detached.push({ ...site, callback: frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback });
       else if (isPromise && !isTracked) lost ??= site;
@@ -118,7 +118,7 @@ function isKeptInField({ parent }: ts.Node): boolean {
 /** Whether a list of promises goes to `Promise.all` or the like, and that is awaited or returned. An `await` of the list waits for nothing. */
 function isGathered({ frame, node }: Level): boolean {
   const use = useOf(node);
-  const kind = kindIn(frame, endAt(frame.chain, use));
+  const kind = kindIn(frame, cutAtChainEnd(frame.chain, use));
   if (use.isStarted) return kind === 'awaited' || kind === 'returned' || kind === 'tracked';
   return (
     kind === 'returned' &&
@@ -137,7 +137,7 @@ export function isForEach(site: ts.Expression | null): boolean {
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
 
 /** Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole scope's result or error. */
-function endAt(chain: ts.Node | undefined, use: Use): Use {
+function cutAtChainEnd(chain: ts.Node | undefined, use: Use): Use {
   if (chain === undefined || !isInside(chain, use.node)) return use;
   return { ...use, kind: 'returned', node: chain, swallowers: use.swallowers.filter((each) => isInside(each, chain)) };
 }

@@ -10,8 +10,8 @@ import { calledBy, endsOf } from './origins.js';
 import { fileOf, type Frame } from './trace.js';
 
 /** Returns the functions behind a literal, a name, a parameter or `method.bind(this)`. */
-export function functionsOf(code: Code, given: ts.Expression, frame: Frame): readonly FunctionNode[] {
-  const { node } = follow(code, { node: given, frame });
+export function functionsOf(code: Code, value: ts.Expression, frame: Frame): readonly FunctionNode[] {
+  const { node } = follow(code, { node: value, frame });
   if (ts.isCallExpression(node) && methodOf(node) === 'bind' && ts.isPropertyAccessExpression(node.expression))
     return endsOf(code, node.expression.expression).filter(isFunctionNode);
   return endsOf(code, node)
@@ -19,15 +19,15 @@ export function functionsOf(code: Code, given: ts.Expression, frame: Frame): rea
     .filter((fn) => !ts.isGetAccessor(fn));
 }
 
-export const parameterOf = oncePerObject((given: ts.Expression): ts.ParameterDeclaration | null => {
-  const node = unwrap(given);
+export const parameterOf = oncePerObject((expression: ts.Expression): ts.ParameterDeclaration | null => {
+  const node = unwrap(expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   return declaration !== null && ts.isParameter(declaration) ? declaration : null;
 });
 
 /** True for `undefined`, `null`, or a parameter without a default that the current call site omits. */
-export function isOmitted(code: Code, given: ts.Expression, frame: Frame): boolean {
-  const { node, frame: holder } = follow(code, { node: given, frame });
+export function isOmitted(code: Code, expression: ts.Expression, frame: Frame): boolean {
+  const { node, frame: holder } = follow(code, { node: expression, frame });
   const parameter = parameterOf(node);
   if (parameter === null) return /^(?:undefined|null)$/.test(node.getText());
   const { fn, site, kind } = holder ?? frame;
@@ -53,8 +53,8 @@ export function calleesOf(
     const bound = functionsOf(code, expression, frame);
     if (bound.length > 0 || isOmitted(code, expression, frame)) return bound;
   }
-  const given = listed.filter((fn) => isGivenOnTheWay(fn, frame));
-  return given.length < listed.length && comesFromCaller(code, expression, frame) ? given : listed;
+  const reachable = listed.filter((fn) => mayBePassedOnStack(fn, frame));
+  return reachable.length < listed.length && comesFromCaller(code, expression, frame) ? reachable : listed;
 }
 
 /** True for `work(outer)` in `outer ? work(outer) : db.transaction(work)` if the current caller omits `outer`. */
@@ -71,7 +71,7 @@ function isSkipped(code: Code, call: ts.CallExpression, frame: Frame): boolean {
 
 /** Whether a call runs callbacks that other code has registered before. */
 export function callsListeners(code: Code, call: ts.CallExpression, frame: Frame): boolean {
-  const isRegistered = (fn: ts.Node): boolean => isFunctionNode(fn) && !isGivenOnTheWay(fn, frame);
+  const isRegistered = (fn: ts.Node): boolean => isFunctionNode(fn) && !mayBePassedOnStack(fn, frame);
   return calledBy(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
 }
 
@@ -90,7 +90,7 @@ function comesFromCaller(code: Code, callee: ts.Expression, frame: Frame): boole
 }
 
 /** False only for an inline callback written in a function that is not on the call stack, which therefore belongs to another caller. */
-function isGivenOnTheWay(fn: FunctionNode, frame: Frame): boolean {
+function mayBePassedOnStack(fn: FunctionNode, frame: Frame): boolean {
   if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
   if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;
   for (let each: Frame | null = frame; each !== null; each = each.parent)
@@ -102,6 +102,6 @@ function isGivenOnTheWay(fn: FunctionNode, frame: Frame): boolean {
 export function wrappedFunctionsOf(code: Code, { expression }: ts.CallExpression): readonly FunctionNode[] {
   return endsOf(code, expression)
     .filter(ts.isCallExpression)
-    .flatMap((made) => made.arguments.flatMap((argument) => endsOf(code, argument)))
+    .flatMap((wrapper) => wrapper.arguments.flatMap((argument) => endsOf(code, argument)))
     .filter(isFunctionNode);
 }

@@ -19,8 +19,10 @@ export function generatedSpecifier(project: Project, source: ts.SourceFile, from
   const full = specifierOf(project, from, target, source).replace(/\.js\.js$/, '.js');
   const specifier = isCommonJs(source) ? full.replace(/\.js$/, '') : full;
   const folder = target.replace(/\/index\.[jt]s$/, '');
-  const isHidden = ['ts', 'tsx', 'js', 'json'].some((end) => project.workspace.read(`${folder}.${end}`) !== null);
-  return isHidden ? specifier : specifier.replace(/(?<=\/.*\w)\/index$/, '');
+  const isShadowed = ['ts', 'tsx', 'js', 'json'].some(
+    (extension) => project.workspace.read(`${folder}.${extension}`) !== null,
+  );
+  return isShadowed ? specifier : specifier.replace(/(?<=\/.*\w)\/index$/, '');
 }
 
 /** Returns the edit that adds exports to a service's entry file. A missing entry file is left to the setup. */

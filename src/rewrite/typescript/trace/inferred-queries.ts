@@ -10,8 +10,8 @@ import { useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { modelQuestion } from '../../engine/questions/databases.js';
 
-const MAKES_SQL = /\bpostgres(?:['"]\))?\(/;
-const CHANGES =
+const POSTGRES_CLIENT = /\bpostgres(?:['"]\))?\(/;
+const WRITE_METHODS =
   /^(?:(?:insert|update|delete|replace)(?:One|Many)?|create|upsert|save|destroy|restore|bulk\w+|(?:in|de)crement|find\w*(?:OrCreate|And(?:Update|Replace|Delete))|\$(?:add|set|remove|create))$/;
 const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
@@ -41,7 +41,7 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;
   // A pool passed to `joinPool` takes the statement into the transaction, whether or not the object is known to be a row.
-  const changesRow = CHANGES.test(methodOf(node)) && (code.isJoined || isRow(code, root));
+  const changesRow = WRITE_METHODS.test(methodOf(node)) && (code.isJoined || isRow(code, root));
   const step = {
     kind: 'query',
     node,
@@ -52,7 +52,7 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   } as const;
   if (isEnlisted) return { ...step, enlistment: 'present' };
   // The receiver still needs `enlist`. 'no' is the user's answer that it is not a model.
-  if (!isPath(root) || verdict.answerTo(idOf(code, root)) === 'no') return null;
+  if (!isPlainPath(root) || verdict.answerTo(modelQuestionId(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
 }
 
@@ -61,7 +61,7 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   const callee = code.resolved(node)?.callee;
   if (!code.isJoined || callee?.kind !== 'external' || callee.module !== 'postgres' || methodOf(node) !== 'file')
     return false;
-  const clients = sourcesWith(code, MAKES_SQL).flatMap(({ text }) => text.split(MAKES_SQL).slice(1));
+  const clients = sourcesWith(code, POSTGRES_CLIENT).flatMap(({ text }) => text.split(POSTGRES_CLIENT).slice(1));
   return clients.length === 1 && sourcesWith(code, ORM_ON_SQL).length > 0;
 }
 
@@ -69,19 +69,19 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
 export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: QueryStep): void {
   if (isRow(code, root)) return;
   verdict.decide({
-    id: idOf(code, root),
-    ...modelQuestion({ object: baseOf(root), call: describe(node), orm: orm.id }),
+    id: modelQuestionId(code, root),
+    ...modelQuestion({ object: baseNameOf(root), call: describe(node), orm: orm.id }),
   });
 }
 
-function isPath(root: ts.Expression): boolean {
+function isPlainPath(root: ts.Expression): boolean {
   return findIn(root.parent, (each) => ts.isCallOrNewExpression(each) || ts.isOptionalChain(each)) === undefined;
 }
 
-function baseOf(root: ts.Expression): string {
+function baseNameOf(root: ts.Expression): string {
   return /^(?:this\.)?[\w$]*/.exec(unwrap(root).getText())?.[0] ?? '';
 }
 
-function idOf({ context }: Code, root: ts.Expression): string {
-  return questionId('model', context.service.name, baseOf(root));
+function modelQuestionId({ context }: Code, root: ts.Expression): string {
+  return questionId('model', context.service.name, baseNameOf(root));
 }

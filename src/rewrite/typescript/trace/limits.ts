@@ -8,7 +8,7 @@ const MAX_ACTIONS = 50_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
 
-const workOf = oncePerObject((_root: Frame) => ({ comparisons: 0 }));
+const countersOf = oncePerObject((_root: Frame) => ({ comparisons: 0 }));
 
 export function checkActionCount(count: number, frame: Frame): void {
   if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');
@@ -16,13 +16,13 @@ export function checkActionCount(count: number, frame: Frame): void {
 
 export function countComparison(frame: Frame): void {
   const root = rootOf(frame);
-  if ((workOf(root).comparisons += 1) > MAX_COMPARISONS)
+  if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
     refuseSpan(root, 'has too many branches with queries and calls');
 }
 
 /** Gives another plan on the same trace the whole limit. */
 export function resetComparisons(frame: Frame): void {
-  workOf(rootOf(frame)).comparisons = 0;
+  countersOf(rootOf(frame)).comparisons = 0;
 }
 
 function rootOf(frame: Frame): Frame {

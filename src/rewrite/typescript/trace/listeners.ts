@@ -8,14 +8,14 @@ import { otherDecoratorsOf } from './scope-decorator.js';
 import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 
 /** Whether a node is an `emit` of EventEmitter2 that stands alone, so that `emitAsync` can replace it. */
-export function isEmit(code: Code, node: ts.Node): node is ts.CallExpression {
-  return isOfEventEmitter2(code, node, 'emit') && ts.isExpressionStatement(node.parent);
+export function isEmitStatement(code: Code, node: ts.Node): node is ts.CallExpression {
+  return callsEventEmitter2(code, node, 'emit') && ts.isExpressionStatement(node.parent);
 }
 
 /** Returns 'call' if the listeners' promises reach the emit call or can be made to, 'awaited-listener' if it also awaits them, else 'listener'. */
 export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
-  if (isEmit(code, node)) return 'call';
-  if (!isOfEventEmitter2(code, node, 'emitAsync')) return 'listener';
+  if (isEmitStatement(code, node)) return 'call';
+  if (!callsEventEmitter2(code, node, 'emitAsync')) return 'listener';
   return /^(?:awaited|returned)$/.test(useOf(node).kind) ? 'awaited-listener' : 'call';
 }
 
@@ -27,7 +27,7 @@ export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | 
   if (
     (kind !== 'call' && kind !== 'awaited-listener') ||
     site === null ||
-    !['emit', 'emitAsync'].some((method) => isOfEventEmitter2(code, site, method))
+    !['emit', 'emitAsync'].some((method) => callsEventEmitter2(code, site, method))
   )
     return null;
   const [only, other] = otherDecoratorsOf(fn).map(({ expression }) => expression);
@@ -44,7 +44,7 @@ export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | 
   return isPlain ? (all.find((each) => each.name?.getText() === 'async') ?? null) : null;
 }
 
-function isOfEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
+function callsEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
   if (!ts.isCallExpression(node) || methodOf(node) !== method) return false;
   const callee = code.resolved(node)?.callee;
   return callee?.kind === 'external' && /^(?:eventemitter2|@nestjs\/event-emitter)$/.test(callee.module);
@@ -63,6 +63,6 @@ export function isTrackableListener(level: Level): boolean {
 }
 
 /** True if a function's body is just `waitFor(…)` or `{ return waitFor(…) }`, as an earlier rewrite leaves it. */
-export function tracksItself({ body }: FunctionNode): boolean {
+export function isWrappedInWaitFor({ body }: FunctionNode): boolean {
   return /^(?:\{\s*(?:\/\/.*\s*)*return )?waitFor\(/.test(body?.getText() ?? '');
 }

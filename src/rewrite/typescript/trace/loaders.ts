@@ -18,16 +18,16 @@ export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
   return endsOf(code, object)
     .filter(ts.isCallOrNewExpression)
     .filter(keepsCallback)
-    .flatMap((made) => [...(made.arguments ?? [])])
+    .flatMap((creation) => [...(creation.arguments ?? [])])
     .flatMap((argument) => endsOf(code, argument))
-    .flatMap((end): readonly ts.Node[] => (ts.isObjectLiteralExpression(end) ? end.properties : [end]))
+    .flatMap((value): readonly ts.Node[] => (ts.isObjectLiteralExpression(value) ? value.properties : [value]))
     .map((each) => (ts.isPropertyAssignment(each) ? each.initializer : each))
     .some((each) => isFunctionNode(each) && usesDatabase(code, each));
 }
 
 /** True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or server runs it per message. */
-function keepsCallback(made: ts.CallExpression | ts.NewExpression): boolean {
-  return !ts.isAwaitExpression(made.parent) && !/Worker|Consumer|Server|\.map$/.test(made.expression.getText());
+function keepsCallback(creation: ts.CallExpression | ts.NewExpression): boolean {
+  return !ts.isAwaitExpression(creation.parent) && !/Worker|Consumer|Server|\.map$/.test(creation.expression.getText());
 }
 
 function usesDatabase({ context }: Code, fn: ts.Node): boolean {

@@ -66,18 +66,20 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
 /** Returns the reads that an external call depends on, in its own function and in its callers, innermost first. */
 export function findLookups(code: Code, steps: readonly Step[], step: ExternalStep): readonly Level[] {
   const { externals } = indexOf(steps);
-  const clears = callsOf(step).some((call) => DROP.test(wordsOf(call)) || isOnCache(code, call));
+  const mayEvict = callsOf(step).some((call) => DROP.test(wordsOf(call)) || isOnCache(code, call));
   return levelsOf(step).flatMap((level, depth, levels) => {
     const { frame, node } = level;
     // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
     const hasCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
-    const inputs = !ts.isCallExpression(node) ? [] : hasCallback ? [node.expression] : clears ? node.arguments : [];
-    return [...withSources([...conditionsOf(level), ...inputs], level)]
+    const inputs = !ts.isCallExpression(node) ? [] : hasCallback ? [node.expression] : mayEvict ? node.arguments : [];
+    return [...withDependencies([...conditionsOf(level), ...inputs], level)]
       .flatMap(callsIn)
       .filter((call) => {
         if (isInside(node, call) || frame.statements?.some((each) => isInside(call, each)) === false) return false;
         const inner = externals.all.filter((each) => isUnder(each, { frame, node: call }));
-        return inner.length === 0 ? clears && readsMemory(code, call, step) : inner.some((each) => isRead(code, each));
+        return inner.length === 0
+          ? mayEvict && readsMemory(code, call, step)
+          : inner.some((each) => isRead(code, each));
       })
       .map((call) => ({ frame, node: call }));
   });
@@ -106,7 +108,7 @@ function conditionOf(node: ts.Node): ts.Node | undefined {
 }
 
 /** Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments. */
-function withSources(start: readonly ts.Node[], { frame }: Level): ReadonlySet<ts.Node> {
+function withDependencies(start: readonly ts.Node[], { frame }: Level): ReadonlySet<ts.Node> {
   const found = new Set(start);
   const seen = new Set<ts.Node>();
   for (const node of found)

@@ -16,9 +16,9 @@ const MAX_DEPTH = 6;
  * Returns every expression that may create an object. Follows variables, fields, constructor parameters and the return values
  * of project functions. Where not all values are visible, the result holds the expression at which the search stopped.
  */
-export function makersOf(code: Code, given: Bound, depth = 0): readonly Bound[] {
-  const value = followFurther(code, given);
-  const next = depth > MAX_DEPTH ? [] : stepsFrom(code, value.node);
+export function makersOf(code: Code, bound: Bound, depth = 0): readonly Bound[] {
+  const value = followFurther(code, bound);
+  const next = depth > MAX_DEPTH ? [] : directSourcesOf(code, value.node);
   if (next.length === 0 || !next.every(isValue)) return [value];
   const frame = ts.isConditionalExpression(value.node) || ts.isAwaitExpression(value.node) ? value.frame : null;
   return next.flatMap((node) => makersOf(code, { node, frame }, depth + 1));
@@ -27,14 +27,14 @@ export function makersOf(code: Code, given: Bound, depth = 0): readonly Bound[] 
 /** Returns the library constructor that a `new` finally calls, and its first argument. Follows `super(…)` through project subclasses. */
 export function baseCallOf(
   code: Code,
-  made: ts.CallExpression | ts.NewExpression,
+  creation: ts.CallExpression | ts.NewExpression,
 ): { readonly callee: ts.Expression; readonly first: ts.Expression | undefined } | null {
-  const own = endsOf(code, made.expression).find((each) => ts.isClassLike(each) || ts.isFunctionLike(each));
-  const start = own ?? classNamed(code, made.expression);
-  if (start === undefined) return { callee: made.expression, first: made.arguments?.[0] };
+  const declared = endsOf(code, creation.expression).find((each) => ts.isClassLike(each) || ts.isFunctionLike(each));
+  const start = declared ?? classNamed(code, creation.expression);
+  if (start === undefined) return { callee: creation.expression, first: creation.arguments?.[0] };
   if (!ts.isClassLike(start)) return null;
   const lineage = lineageOf(code, start);
-  let args: readonly (ts.Expression | undefined)[] = made.arguments ?? [];
+  let args: readonly (ts.Expression | undefined)[] = creation.arguments ?? [];
   for (const { body, parameters } of lineage.flatMap(({ members }) => members.filter(ts.isConstructorDeclaration))) {
     if (body === undefined) continue;
     const call = body.statements
@@ -43,10 +43,10 @@ export function baseCallOf(
       )
       .find(({ expression }) => expression.kind === ts.SyntaxKind.SuperKeyword);
     if (call === undefined || args.some((each) => each !== undefined && ts.isSpreadElement(each))) return null;
-    const given = args;
+    const outerArgs = args;
     args = call.arguments.map((each) => {
       const parameter = parameterNamed(each);
-      return parameter === null ? each : (given[parameters.indexOf(parameter)] ?? parameter.initializer);
+      return parameter === null ? each : (outerArgs[parameters.indexOf(parameter)] ?? parameter.initializer);
     });
   }
   const callee = lineage.at(-1)?.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0];
@@ -54,14 +54,14 @@ export function baseCallOf(
 }
 
 /** A node that a value may come from. `undefined` stands for an unknown source, and stops the search. */
-type Step = ts.Node | undefined;
+type Source = ts.Node | undefined;
 
-function isValue(node: Step): node is ts.Expression {
+function isValue(node: Source): node is ts.Expression {
   return node !== undefined && ts.isExpression(node);
 }
 
 /** Returns the immediate sources of a value, such as the branches of `?:` or what a call returns. Empty if there are none to follow. */
-function stepsFrom(code: Code, node: ts.Expression): readonly Step[] {
+function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
   if (ts.isAwaitExpression(node)) return [node.expression];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
   if (ts.isCallExpression(node)) return calledBy(code, node).flatMap(resultsOf);
@@ -74,23 +74,23 @@ function stepsFrom(code: Code, node: ts.Expression): readonly Step[] {
   return isPlain ? valuesOf(code, node).map(bare) : [];
 }
 
-function resultsOf(fn: ts.Node): readonly Step[] {
+function resultsOf(fn: ts.Node): readonly Source[] {
   const body = isFunctionNode(fn) ? fn.body : undefined;
   if (body === undefined || !ts.isBlock(body)) return [body];
-  const results: Step[] = [];
+  const results: Source[] = [];
   walk(body, (node) => {
     if (ts.isReturnStatement(node) && enclosingFunction(node) === fn) results.push(node.expression);
   });
   return results;
 }
 
-function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly Step[] {
+function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly Source[] {
   const owner = ts.findAncestor(field, ts.isClassLike);
   if (owner === undefined) return [];
   const family = [...lineageOf(code, owner), ...subclassesOf(code, owner)];
   const declared = family.flatMap(membersOf).filter(({ name }) => name.getText() === field.name.text);
   if (declared.some((each) => decoratorsOf(each).length > 0)) return [];
-  const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Step[] => {
+  const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Source[] => {
     // `other.queue = …` may or may not assign this field.
     if (!left.getText().startsWith('this.')) return [undefined];
     return family.some((each) => each === ts.findAncestor(left, ts.isClassLike)) ? [right] : [];
@@ -115,7 +115,7 @@ function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
 }
 
 /** Returns the arguments for a constructor parameter at every `new`. Undefined means unknown: the class is decorated, extended, renamed or passed on. */
-function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly Step[] {
+function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly Source[] {
   const owner = parameter.parent.parent;
   if (!ts.isClassDeclaration(owner) || owner.name === undefined || decoratorsOf(owner).length > 0) return [undefined];
   // A default export can be imported under any name.
@@ -123,7 +123,7 @@ function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly 
     owner.getSourceFile().text,
   );
   if (isDefault && isImportedUnderAnotherName(code, owner.name)) return [undefined];
-  const found = usesOf(code, owner.name.text).flatMap(({ parent }): readonly Step[] => {
+  const found = usesOf(code, owner.name.text).flatMap(({ parent }): readonly Source[] => {
     if (!ts.isNewExpression(parent) || parent.expression.getText() !== owner.name?.text) return [undefined];
     if (parent.arguments?.some(ts.isSpreadElement) === true) return [undefined];
     return [argumentFor(parent, parameter) ?? parameter.initializer];

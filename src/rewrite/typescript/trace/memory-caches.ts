@@ -10,7 +10,7 @@ import { rangeOf } from './trace.js';
 const EMPTY = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
 
 /** For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise null. */
-export const clearedBy = oncePerObject((node: ts.Node): string | null => {
+export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
   const target = ts.isCallExpression(node)
     ? /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]
     : ts.isDeleteExpression(node)
@@ -28,14 +28,14 @@ export const clearedBy = oncePerObject((node: ts.Node): string | null => {
 
 /** Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any exist, it caches rows. */
 export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
-  const holder = clearedBy(eviction) ?? '';
+  const holder = clearedObjectOf(eviction) ?? '';
   const fills = (node: ts.Node): boolean =>
     ts.isCallExpression(node)
       ? methodOf(node) === 'set' && node.expression.getText() === `${holder}.set`
       : ts.isBinaryExpression(node) &&
         isAssignment(node) &&
         node.left.getText().replace(/\[[^]*/, '') === holder &&
-        clearedBy(node) === null;
+        clearedObjectOf(node) === null;
   const found: FunctionNode[] = [];
   walk(eviction.getSourceFile(), (node) => {
     const fn = fills(node) ? enclosingFunction(node) : null;
@@ -52,7 +52,7 @@ export const findFillers = oncePerView((code, eviction: ts.Node): readonly Funct
 
 /** True if the object that `eviction` clears is read by key, as in `users.get(id)`, or is named like a cache. */
 export const looksLikeCache = oncePerObject((eviction: ts.Node): boolean => {
-  const holder = clearedBy(eviction) ?? '';
+  const holder = clearedObjectOf(eviction) ?? '';
   const isLookup = (node: ts.Node): boolean =>
     ts.isCallExpression(node)
       ? node.expression.getText() === `${holder}.get`

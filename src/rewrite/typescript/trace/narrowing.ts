@@ -13,13 +13,13 @@ import { fileOf } from './trace.js';
  * of a callback: earlier guards and assignments that the span relies on, and later code that relies on the span's narrowings.
  */
 export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
-  return checksNull(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
+  return hasStrictNullChecks(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
 }
 
 /** True if a node uses a property whose type an earlier check has narrowed, which it would lose in a callback. */
 export function losesNarrowing(code: Code, node: ts.Node): boolean {
   const fn = enclosingFunction(node);
-  if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !checksNull(code, fileOf(node))) return false;
+  if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !hasStrictNullChecks(code, fileOf(node))) return false;
   const isOperand = ts.findAncestor(node, (each) =>
     ts.isStatement(each) ? 'quit' : ts.isBinaryExpression(each) || ts.isConditionalExpression(each),
   );
@@ -47,9 +47,10 @@ function narrowingsBefore(
   const isUsed = (path: string): boolean => findUses(statements, path).length > 0;
   const needsValue = (path: string): boolean =>
     findUses(statements, path).some(isDereferenced) || (isUsed(path) && mayBeAbsent(code, path));
-  const isLost = (path: string): boolean => path.includes('.') || isReassignedParameter(fn, path);
+  const losesType = (path: string): boolean => path.includes('.') || isReassignedParameter(fn, path);
   return earlier.filter(
-    (node) => guardedPaths(node).filter(isLost).some(isUsed) || assignedPaths(node).filter(isLost).some(needsValue),
+    (node) =>
+      guardedPaths(node).filter(losesType).some(isUsed) || assignedPaths(node).filter(losesType).some(needsValue),
   );
 }
 
@@ -121,7 +122,7 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
 }
 
 /** True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file. */
-function checksNull({ context: { workspace } }: Code, file: string): boolean {
+function hasStrictNullChecks({ context: { workspace } }: Code, file: string): boolean {
   const [text = ''] = directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? []);
   if (/^\s*"strictNullChecks"\s*:\s*false/m.test(text)) return false;
   return /"(?:strict|strictNullChecks)"\s*:\s*true|"extends"/.test(text);

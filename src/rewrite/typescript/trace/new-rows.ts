@@ -17,10 +17,10 @@ export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowC
   const inserts = changes.filter(({ kind, isKeyed, table }) => kind === 'insert' && !isKeyed && table === change.table);
   if (inserts.length === 0) return false;
   const isInserted = (node: ts.Node): boolean => inserts.some(({ step }) => step.node === bare(node));
-  const isNew = (given: ts.Expression, from: Frame | null): boolean => {
-    const { node, frame } = follow(code, { node: given, frame: from });
+  const isNew = (value: ts.Expression, from: Frame | null): boolean => {
+    const { node, frame } = follow(code, { node: value, frame: from });
     if (ts.isPropertyAccessExpression(node)) return node.name.text === 'id' && isNew(node.expression, frame);
-    const ends = endsOf(code, listOf(node) ?? node);
+    const ends = endsOf(code, destructuredListOf(node) ?? node);
     return ends.length > 0 && ends.every(isInserted);
   };
   const id = idAmong(change.criteria);
@@ -28,7 +28,7 @@ export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowC
 }
 
 /** Of `const [row] = list`, returns `list`. */
-function listOf(name: ts.Node): ts.Node | undefined {
+function destructuredListOf(name: ts.Node): ts.Node | undefined {
   const pattern = ts.isIdentifier(name) ? findVariable(name, name.text)?.parent : undefined;
   if (pattern === undefined || !ts.isArrayBindingPattern(pattern)) return undefined;
   return (ts.getCombinedNodeFlags(pattern.parent) & ts.NodeFlags.Const) !== 0 ? pattern.parent.initializer : undefined;

@@ -20,15 +20,15 @@ export function observerOf({ arguments: [first, error, complete] }: ts.CallExpre
 }
 
 /** True if a callback does nothing but log, record telemetry, or call the `resolve` or `reject` of the frame's executor. */
-export function onlyReports(callback: ts.Node, at: Frame): boolean {
+export function onlyReports(callback: ts.Node, frame: Frame): boolean {
   if (!isFunctionNode(callback))
-    return isNothing(callback) || settlerOf(callback, at) !== null || /^console\.\w+$/.test(callback.getText());
+    return isNullish(callback) || settlerOf(callback, frame) !== null || /^console\.\w+$/.test(callback.getText());
   const isPlain = (argument: ts.Node): boolean =>
     (!ts.isCallExpression(argument) ||
       /^(?:JSON\.stringify|String)$|\.toString$/.test(argument.expression.getText())) &&
     argument.forEachChild((child) => !isPlain(child)) !== true;
   const reports = (node: ts.Node | undefined): boolean => {
-    if (node === undefined || isNothing(node)) return true;
+    if (node === undefined || isNullish(node)) return true;
     if (ts.isBlock(node)) return node.statements.every(reports);
     if (ts.isExpressionStatement(node) || ts.isReturnStatement(node)) return reports(node.expression);
     if (ts.isIfStatement(node))
@@ -38,19 +38,20 @@ export function onlyReports(callback: ts.Node, at: Frame): boolean {
     if (ts.isParenthesizedExpression(node)) return reports(node.expression);
     if (!ts.isCallExpression(node)) return false;
     return (
-      (isLogging(node) || isTelemetry(node) || settlerOf(node.expression, at) !== null) && node.arguments.every(isPlain)
+      (isLogging(node) || isTelemetry(node) || settlerOf(node.expression, frame) !== null) &&
+      node.arguments.every(isPlain)
     );
   };
   return reports(callback.body);
 }
 
 /** True if a `.then(…)` or `.subscribe(…)` does not settle the enclosing `new Promise`, or does so last, in a form that `flowOf` can follow. */
-export function isFollowed(continuation: ts.CallExpression, at: Frame): boolean {
-  const names = identifiersIn(continuation).map((name) => settlerOf(name, at));
+export function canFollowSettling(continuation: ts.CallExpression, frame: Frame): boolean {
+  const names = identifiersIn(continuation).map((name) => settlerOf(name, frame));
   if (names.every((name) => name === null)) return true;
   const isObserver = continuation.expression.getText().endsWith('subscribe');
-  const isNamed = isObserver || (at.fn.parameters[1]?.name.getText() ?? 'reject') === 'reject';
-  return isNamed && names.includes('resolve') && isTail(continuation, at.fn);
+  const isNamed = isObserver || (frame.fn.parameters[1]?.name.getText() ?? 'reject') === 'reject';
+  return isNamed && names.includes('resolve') && isTail(continuation, frame.fn);
 }
 
 /** Returns which parameter of the frame's `new Promise` a node names. */
@@ -59,6 +60,6 @@ export function settlerOf(node: ts.Node, { kind, fn }: Frame): 'resolve' | 'reje
   return declaration === fn.parameters[0] ? 'resolve' : declaration === fn.parameters[1] ? 'reject' : null;
 }
 
-export function isNothing(node: ts.Node | undefined): boolean {
+export function isNullish(node: ts.Node | undefined): boolean {
   return node === undefined || /^(?:undefined|null)$/.test(node.getText());
 }

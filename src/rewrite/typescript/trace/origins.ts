@@ -7,7 +7,7 @@ import { findVariable, isReference } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
 import { oncePerView, type Code } from './code.js';
 import { fileOf } from './trace.js';
-import { topLevel } from './top-level.js';
+import { resolveTopLevel } from './top-level.js';
 import { assignedTo } from '../../../editing/outline.js';
 
 const MAX_DEPTH = 8;
@@ -50,10 +50,10 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
 }
 
 /** Applies `valuesOf` until nothing resolves further: after `const a = new Pool(); const b = a`, `b` gives `new Pool()`. */
-export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[] {
+export function endsOf(code: Code, start: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
-  return getOrMake(knownValues(code, given), depth, () => {
-    const node = bare(given);
+  return getOrMake(knownValues(code, start), depth, () => {
+    const node = bare(start);
     const values = valuesOf(code, node, depth);
     return values.length === 0 ? [node] : dedupeIfLong(values.flatMap((each) => endsOf(code, each, depth + 1)));
   });
@@ -115,10 +115,10 @@ const readValue = oncePerView((code, value: ts.Node) => {
     if (ts.isIdentifier(node) && !isReference(node)) return false;
     const found = [...valuesOf(code, node), ...(ts.isCallExpression(node) ? calledBy(code, node) : [])];
     for (const each of found) values.add(each);
-    const isGiven = ts.isIdentifier(node)
+    const mayBePassedIn = ts.isIdentifier(node)
       ? findVariable(node, node.text) !== null && importOf(code, node.getSourceFile(), node.text) === null
       : node.kind === ts.SyntaxKind.ThisKeyword;
-    if (found.length === 0 && isGiven) isComplete = false;
+    if (found.length === 0 && mayBePassedIn) isComplete = false;
     return found.length === 0 || !ts.isPropertyAccessExpression(node);
   };
   if (visit(value)) walk(value, visit);
@@ -207,13 +207,13 @@ function exportsOf(code: Code, file: string, name: string, depth: number): reado
       ...whole,
     ];
   }
-  const common = [
+  const commonJs = [
     ...assignedTo(source, `exports.${name}`),
     ...assignedTo(source, `module.exports.${name}`),
     ...whole.flatMap((each) => propertiesOf(code, each, name, depth + 1)),
   ];
-  if (common.length > 0) return common;
-  return valuesOfName(code, name, topLevel(code, file, name, 1) ?? source, depth + 1);
+  if (commonJs.length > 0) return commonJs;
+  return valuesOfName(code, name, resolveTopLevel(code, file, name, 1) ?? source, depth + 1);
 }
 
 function isNotNullish(node: ts.Node): boolean {

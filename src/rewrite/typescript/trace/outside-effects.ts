@@ -13,7 +13,7 @@ import { useOf } from './uses.js';
 export type Effect = OutsideEffect | 'event' | 'unknown';
 
 /** In order of priority: a helper with several effects is classified by the first that it has. */
-const BY_WEIGHT: readonly Effect[] = [
+const BY_PRIORITY: readonly Effect[] = [
   'payment',
   'storage',
   'index',
@@ -36,7 +36,7 @@ export function effectsOf(code: Code, { node, parts = [node] }: ExternalStep): r
 
 export function mainEffectOf(code: Code, ...steps: readonly ExternalStep[]): Effect {
   const effects = steps.flatMap((step) => effectsOf(code, step));
-  return BY_WEIGHT.find((each) => effects.includes(each)) ?? 'unknown';
+  return BY_PRIORITY.find((each) => effects.includes(each)) ?? 'unknown';
 }
 
 export function isReadEffect(effect: Effect): boolean {
@@ -56,9 +56,11 @@ export function startsWork(code: Code, step: ExternalStep): boolean {
 
 export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
   if (!ts.isCallExpression(node)) return 'unknown';
-  const own = findPackage(code, node) ?? '';
+  const calleePackage = findPackage(code, node) ?? '';
   // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service: `send(new PutObjectCommand(…))`.
-  const module = own.startsWith('@smithy/') ? (findPackage(code, node.arguments[0] ?? node) ?? own) : own;
+  const module = calleePackage.startsWith('@smithy/')
+    ? (findPackage(code, node.arguments[0] ?? node) ?? calleePackage)
+    : calleePackage;
   const names = namesOf(code, node, module);
   const client = outsideClients.find(({ packages }) => packages.test(module));
   const [, effect] = client?.methods.find(([pattern]) => names.some((name) => pattern.test(name))) ?? [];

@@ -7,7 +7,7 @@ import { callBusRewriter } from '../stacks/buses.js';
 import { isOfPackage } from '../stacks/supported.js';
 import type { Code } from './code.js';
 import { follow } from './constants.js';
-import { findEntry, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
+import { findPublishWrapper, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
 import { rangeOf, type PublishStep } from './trace.js';
 
 /** Returns the publish step for a call that the relay (which sends the outbox's rows) has to repeat, or null for any other call. */
@@ -33,14 +33,17 @@ export function findPackagePublish(
     ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
   if (findings.some(isSameCallee)) return step;
   // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs its route.
-  const isRepeated = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
+  const hasCallBus = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
   // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
-  const all = findings.length === 0 ? [] : code.context.analysis.result.findings;
-  const known = repeatedClientOf(code, call, frame);
-  if (known !== undefined && (isRepeated || all.some(({ publish }) => isSameSpan(publish.span, rangeOf(call)))))
-    return { ...step, repeated: { at: 'client', client: known } };
-  if (isRepeated || findings.some(isBound)) return step;
-  const repeated = all.length === 0 ? null : findEntry(code, call, trace);
+  const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
+  const knownClient = repeatedClientOf(code, call, frame);
+  if (
+    knownClient !== undefined &&
+    (hasCallBus || allFindings.some(({ publish }) => isSameSpan(publish.span, rangeOf(call))))
+  )
+    return { ...step, repeated: { at: 'client', client: knownClient } };
+  if (hasCallBus || findings.some(isBound)) return step;
+  const repeated = allFindings.length === 0 ? null : findPublishWrapper(code, call, trace);
   return repeated === null ? null : { ...step, repeated };
 }
 
@@ -51,8 +54,11 @@ function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean 
 
 /** Returns the object that a publish is made on, without its `capture`. For a plain function, the function. */
 export function calledObject(code: Code, { client }: PublishStep): ts.Expression {
-  const given = unwrap(client);
-  return (ts.isCallExpression(given) && code.generatedName(given) === 'capture' ? given.arguments[1] : null) ?? client;
+  const receiver = unwrap(client);
+  return (
+    (ts.isCallExpression(receiver) && code.generatedName(receiver) === 'capture' ? receiver.arguments[1] : null) ??
+    client
+  );
 }
 
 export function isPlainFunction({ client, call }: PublishStep): boolean {

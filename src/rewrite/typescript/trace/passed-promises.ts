@@ -19,10 +19,10 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Fram
   if (kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site) || !ts.isIdentifier(name))
     return false;
   const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
-  const given = argument === undefined ? undefined : unwrap(argument);
-  if (argument === undefined || given === undefined || !isInvocation(given)) return false;
-  const effects = calledBy(code, given).length > 0 ? code.resolved(given)?.effects : undefined;
-  const isTraced = findChain(code, given) !== null || effects?.read === true || effects?.write === true;
+  const passed = argument === undefined ? undefined : unwrap(argument);
+  if (argument === undefined || passed === undefined || !isInvocation(passed)) return false;
+  const effects = calledBy(code, passed).length > 0 ? code.resolved(passed)?.effects : undefined;
+  const isQuery = findChain(code, passed) !== null || effects?.read === true || effects?.write === true;
   const isOnEveryPath = ancestorsOf({ frame, node }).every((each) => {
     if (isStatementList(each)) return !each.statements.some((earlier) => earlier.end <= node.pos && hasExit(earlier));
     if (ts.isTryStatement(each)) return each.catchClause === undefined || alwaysFails(each.catchClause.block);
@@ -30,8 +30,8 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Fram
       !ts.isIfStatement(each) && !ts.isConditionalExpression(each) && !ts.isCatchClause(each) && !ts.isCaseBlock(each)
     );
   });
-  if (isTraced && isOnEveryPath) wrappersIn(parent).set(argument, site);
-  return isTraced && isOnEveryPath;
+  if (isQuery && isOnEveryPath) wrappersIn(parent).set(argument, site);
+  return isQuery && isOnEveryPath;
 }
 
 /** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */

@@ -14,7 +14,7 @@ export function peersOf(code: Code): readonly Code[] {
 }
 
 /** True if the service of `code` imports a file of the given service, directly or indirectly. */
-export function loads(code: Code, { root }: ServiceConfig): boolean {
+export function importsService(code: Code, { root }: ServiceConfig): boolean {
   return sourcesOf(code.withLibraries()).some(
     ({ file }) => isInFolder(file, root) && serviceOf(code.context.services, file)?.root === root,
   );
@@ -22,5 +22,5 @@ export function loads(code: Code, { root }: ServiceConfig): boolean {
 
 /** Returns the peers that import this service. */
 export const findImportingServices = oncePerService((code, _: null) =>
-  peersOf(code).filter((peer) => loads(peer, code.context.service)),
+  peersOf(code).filter((peer) => importsService(peer, code.context.service)),
 );

@@ -6,8 +6,8 @@ import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { bare, keyOf, originOf, packageExportOf } from './origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
-import { hasOwnName, nameOf, tokenOf } from './pool-makers.js';
-import { baseOf, countInstances, countRuns, toDuplicatePoolTest, isRepeated } from './pools.js';
+import { isNamedConnection, nameOf, tokenOf } from './pool-makers.js';
+import { baseOf, countInstances, countRuns, toDuplicatePoolTest, runsPerElement } from './pools.js';
 import { findInSources, oncePerService } from './sources.js';
 import { fileOf } from './trace.js';
 
@@ -27,10 +27,10 @@ export interface PoolChoice {
 }
 
 const REPLICA = /\b(?:replicas?|slaves?|read(?:er|only)?(?! write)|ro|follower)\b/;
-/** Words in the name of a secondary pool. `USUAL` matches the names of a main pool. */
-const SIDE =
+/** Words in the name of a secondary pool. `MAIN_NAME` matches the names of a main pool. */
+const SECONDARY_NAME =
   /\b(?:analytics?|reports?|reporting|warehouse|metrics|logs?|locks?|health|sessions?|legacy|external|test)\b/;
-const USUAL =
+const MAIN_NAME =
   /^(?:(?:this|app|main|primary|master|writer?|default|db|database|pg|pool|client|connection|instance|service|data source|prisma|knex|sequelize) ?)+$/;
 
 function wordsOf(name: string): string {
@@ -53,25 +53,25 @@ const choose = oncePerService((code, _: null): PoolChoice => {
   const all = findInstances(code);
   const isOneGroup = ([first, ...rest]: readonly PoolInstance[]): boolean =>
     first !== undefined && rest.every((each) => isSamePool(code, first, each) || isAlike(first, each));
-  const written = isOneGroup(all) ? all : findWritten(code, all);
+  const written = isOneGroup(all) ? all : findWrittenPools(code, all);
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
   // Applied in order until one pool remains. A preference that no candidate meets is skipped.
   const preferences: readonly ((each: PoolInstance) => boolean)[] = [
     (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
     (each) => each.lifetime !== 'call' && !namesReplica(each.name) && !isRoutedReplica(code, each),
     (each) => written.includes(each),
-    ({ name, maker }) => !SIDE.test(wordsOf(name)) && !hasOwnName(maker),
+    ({ name, maker }) => !SECONDARY_NAME.test(wordsOf(name)) && !isNamedConnection(maker),
     ({ maker }) => tokenOf(code, maker) !== null,
     isUsed,
     ({ lifetime }) => lifetime === 'process',
     ({ at }) => isInFolder(fileOf(at), code.context.service.root),
-    ({ name }) => USUAL.test(wordsOf(name)),
+    ({ name }) => MAIN_NAME.test(wordsOf(name)),
   ];
   const best = preferences.reduce(
-    (left, test) => (isOneGroup(left) || !left.some(test) ? left : left.filter(test)),
+    (remaining, test) => (isOneGroup(remaining) || !remaining.some(test) ? remaining : remaining.filter(test)),
     all,
   );
-  const isClear = isOneGroup(best) && !best.some(({ at }) => isRepeated(at) || hasManyObjects(code, at));
+  const isClear = isOneGroup(best) && !best.some(({ at }) => runsPerElement(at) || hasManyObjects(code, at));
   const chosen = isClear
     ? all.filter((each) => best.some((one) => isSamePool(code, one, each) || isAlike(one, each)))
     : [];
@@ -81,7 +81,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
       chosen.every((other) => isSamePool(code, one, other)),
   );
   const others = all.filter((each) => !chosen.includes(each));
-  const hasRival = others.some(({ name, lifetime }) => lifetime === 'process' && USUAL.test(wordsOf(name)));
+  const hasRival = others.some(({ name, lifetime }) => lifetime === 'process' && MAIN_NAME.test(wordsOf(name)));
   return { chosen, others, hasRival, isSingle, isProven: chosen.some(isUsed) };
 });
 
@@ -152,7 +152,7 @@ function isAlike(one: PoolInstance, other: PoolInstance): boolean {
 
 /** Returns a key for a pool that is shared per process, however often it is created. Null for other pools. */
 function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
-  if (tokenOf(code, maker) !== null) return hasOwnName(maker) ? null : 'nest';
+  if (tokenOf(code, maker) !== null) return isNamedConnection(maker) ? null : 'nest';
   const name = nameOf(code, maker);
   if (name === 'mongoose:connect') return name;
   if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !hasPlainOptions(maker)) return null;
@@ -179,7 +179,7 @@ function hasPlainOptions(maker: ts.Node): boolean {
 }
 
 /** Returns the pools that at least half of the sampled writes use, or else the most used one, if it has more writes than are of unknown origin. */
-function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
+function findWrittenPools(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
   const { analysis, service } = code.context;
   const spans = analysis.result.findings
     .filter(({ handler }) => isInFolder(handler.file, service.root))
@@ -194,18 +194,18 @@ function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolIns
 }
 
 /** Returns the origins of the arguments of Objection's `Model.knex(…)`. */
-const findBound = oncePerService((code, _: null) =>
+const findModelBindings = oncePerService((code, _: null) =>
   findInSources(code, /Model\.knex\(\w/, ts.isCallExpression)
     .filter(({ expression }) => expression.getText().endsWith('Model.knex'))
     .flatMap((call) => call.arguments.map((each) => originOf(code, each).nodes)),
 );
 
 function hasModels(code: Code, { maker, at }: PoolInstance): boolean {
-  if (tokenOf(code, maker) !== null) return !hasOwnName(maker);
+  if (tokenOf(code, maker) !== null) return !isNamedConnection(maker);
   return (
     nameOf(code, maker) === 'mongoose:connect' ||
     /(?:^|\/)models\/index\.\w+$/.test(fileOf(at)) ||
     (!ts.isClassLike(at) && /\b(?:models|entities)\b/.test(at.getText())) ||
-    findBound(code, null).some((nodes) => nodes.has(at))
+    findModelBindings(code, null).some((nodes) => nodes.has(at))
   );
 }

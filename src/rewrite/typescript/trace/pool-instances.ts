@@ -4,8 +4,8 @@ import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } 
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { bare } from './origins.js';
-import { findMakers, isRun, tokenOf, type Maker } from './pool-makers.js';
-import { isRepeated } from './pools.js';
+import { findMakers, isProductionCode, tokenOf, type Maker } from './pool-makers.js';
+import { runsPerElement } from './pools.js';
 import { sourcesOf } from './sources.js';
 import { fileOf } from './trace.js';
 
@@ -34,25 +34,32 @@ function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): read
   const value = valueAround(at);
   const target = targetOf(value);
   const name = target?.getText() ?? '';
-  const only = (lifetime: PoolInstance['lifetime']): readonly PoolInstance[] => [{ maker, at, name, lifetime }];
+  const withLifetime = (lifetime: PoolInstance['lifetime']): readonly PoolInstance[] => [{ maker, at, name, lifetime }];
   if (
     fn === null ||
-    isOutside(target, fn) ||
+    outlivesCall(target, fn) ||
     /^(?:async )?useFactory\b/.test((ts.isPropertyAssignment(fn.parent) ? fn.parent : fn).getText())
   )
-    return only('process');
-  const isIt = (node: ts.Node | undefined): boolean =>
+    return withLifetime('process');
+  const isPool = (node: ts.Node | undefined): boolean =>
     node !== undefined && (node === value || bare(node).getText() === name);
   const has = (test: (node: ts.Node) => boolean): boolean =>
     findIn(fn, (node) => test(node) && enclosingFunction(node) === fn) !== undefined;
-  if (has((node) => ts.isBinaryExpression(node) && isAssignment(node) && isIt(node.right) && isOutside(node.left, fn)))
-    return only('process');
-  if (!isRepeated(at) && (fn.body === value || has((node) => ts.isReturnStatement(node) && isIt(node.expression)))) {
+  if (
+    has(
+      (node) => ts.isBinaryExpression(node) && isAssignment(node) && isPool(node.right) && outlivesCall(node.left, fn),
+    )
+  )
+    return withLifetime('process');
+  if (
+    !runsPerElement(at) &&
+    (fn.body === value || has((node) => ts.isReturnStatement(node) && isPool(node.expression)))
+  ) {
     const callers = code
       .callersOf(fn)
-      .filter((call) => isRun(code, call) && sourcesOf(code).some(({ file }) => file === fileOf(call)));
+      .filter((call) => isProductionCode(code, call) && sourcesOf(code).some(({ file }) => file === fileOf(call)));
     return callers.length === 0 || depth >= MAX_DEPTH
-      ? only('unknown')
+      ? withLifetime('unknown')
       : callers.flatMap((call) => instancesAt(code, maker, call, depth + 1));
   }
   // A `pool.end()` in a `catch` does not count: without an error, the pool stays open.
@@ -60,10 +67,10 @@ function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): read
     (node) =>
       ts.isPropertyAccessExpression(node) &&
       /^(?:end|close|destroy|\$?disconnect)$/.test(node.name.text) &&
-      isIt(node.expression) &&
+      isPool(node.expression) &&
       ts.findAncestor(node, ts.isCatchClause) === undefined,
   );
-  return only(isClosed ? 'call' : 'unknown');
+  return withLifetime(isClosed ? 'call' : 'unknown');
 }
 
 /** Returns the expression that stands for a pool: `cached ?? pool.$extends(…)`, or the ORM's object around it. */
@@ -87,7 +94,7 @@ function targetOf({ parent }: ts.Node): ts.Node | null {
 }
 
 /** Whether an assignment's target outlives a call of the function. */
-function isOutside(target: ts.Node | null, fn: FunctionNode): boolean {
+function outlivesCall(target: ts.Node | null, fn: FunctionNode): boolean {
   if (target === null || !ts.isBinaryExpression(target.parent) || ts.isElementAccessExpression(target)) return false;
   const declaration = findVariable(target, target.getText().split('.')[0] ?? '');
   return declaration === null || !isInside(declaration, fn);
@@ -108,6 +115,7 @@ export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
       : ts.isConditionalExpression(node)
         ? [node.whenTrue, node.whenFalse]
         : [];
-  const parts = (node: ts.Node): boolean => isInside(one, branchesOf(node)[0]) && isInside(other, branchesOf(node)[1]);
-  return ts.findAncestor(one, parts) !== undefined || (mine !== null && mine === theirs);
+  const separates = (node: ts.Node): boolean =>
+    isInside(one, branchesOf(node)[0]) && isInside(other, branchesOf(node)[1]);
+  return ts.findAncestor(one, separates) !== undefined || (mine !== null && mine === theirs);
 }

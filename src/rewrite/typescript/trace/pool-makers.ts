@@ -6,7 +6,7 @@ import { ts } from '../../../core/typescript.js';
 import { isRequire } from '../../../editing/requires.js';
 import type { Code } from './code.js';
 import { packageExportOf } from './origins.js';
-import { baseOf, isOfNestModule } from './pools.js';
+import { baseOf, isRedundantDataSource } from './pools.js';
 import { findInSources, isImported } from './sources.js';
 import { fileOf } from './trace.js';
 
@@ -17,7 +17,7 @@ export interface Token {
 }
 
 /** How an ORM creates pools. `value` and `promise` match a callee's `package:export`; `mention` preselects files. */
-interface Makers {
+interface PoolPatterns {
   readonly mention: RegExp;
   readonly value: RegExp;
   /** Callees that return a promise of the pool. */
@@ -32,10 +32,10 @@ interface NestModule {
 
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
 const DRIVERS = /^pg:Pool$|^mysql2(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
-const drivers: Makers = { mention: /Pool|postgres/, value: DRIVERS };
+const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
 const ofNest = (name: string, text: string, from: string): NestModule => ({ name, token: { text, package: from } });
 
-const makersByOrm: Readonly<Partial<Record<OrmId, Makers>>> = {
+const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
   typeorm: {
     mention: /DataSource|TypeOrmModule|createConnection/,
     promise: /^typeorm:createConnection$/,
@@ -89,16 +89,16 @@ export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclarati
 const NOT_RUN =
   /(?:^|[/.-])(?:testing|test-?(?:utils?|helpers?|setup)|fixtures?|mocks?|examples?|bench\w*|e2e|cypress|playwright|jest|vitest)[/.-]/i;
 
-export function isRun({ context: { service } }: Code, node: ts.Node): boolean {
+export function isProductionCode({ context: { service } }: Code, node: ts.Node): boolean {
   return !NOT_RUN.test(posix.relative(service.root, fileOf(node)));
 }
 
-function makersOf({ context: { service } }: Code): Makers | undefined {
+function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
   return service.orm === null ? undefined : makersByOrm[service.orm];
 }
 
 export function findMakers(code: Code): readonly Maker[] {
-  const makers = makersOf(code);
+  const makers = patternsOf(code);
   if (makers === undefined) return [];
   const isCandidate = (node: ts.Node): node is Maker =>
     ts.isCallOrNewExpression(node) ||
@@ -112,11 +112,13 @@ export function findMakers(code: Code): readonly Maker[] {
       const name = nameOf(code, node);
       return tokenOf(code, node) !== null || makers.value.test(name) || makers.promise?.test(name) === true;
     })
-    .filter((node) => isRun(code, node) && !isForTool(code, fileOf(node)) && !isOfNestModule(code, node));
+    .filter(
+      (node) => isProductionCode(code, node) && !isForTool(code, fileOf(node)) && !isRedundantDataSource(code, node),
+    );
 }
 
 export function returnsPromise(code: Code, node: Maker): boolean {
-  return makersOf(code)?.promise?.test(nameOf(code, node)) === true;
+  return patternsOf(code)?.promise?.test(nameOf(code, node)) === true;
 }
 
 /** True for a tool's config file that nothing imports. Other unimported files may be entry points, whose pools must be found too. */
@@ -133,8 +135,8 @@ export function nameOf(code: Code, node: Maker): string {
     return callee === undefined ? '' : ':PrismaClient';
   if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
-  const isOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
-  const found = isOfResult ? null : packageExportOf(code, callee);
+  const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
+  const found = isMethodOfResult ? null : packageExportOf(code, callee);
   return found === null || isRequire(node) ? '' : `${found.module}:${found.name}`;
 }
 
@@ -144,7 +146,7 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
   const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);
   const module = isSetUp ? callee.expression : node;
   if (!ts.isIdentifier(module)) return null;
-  const found = makersOf(code)?.modules?.find(
+  const found = patternsOf(code)?.modules?.find(
     ({ name, token }) =>
       name === module.text &&
       (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(token.package)),
@@ -153,10 +155,10 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
 }
 
 /** True for a named Nest connection, which has a different injection token from the default one. */
-export function hasOwnName(node: ts.Node): boolean {
-  const given = ts.isCallExpression(node) ? [...node.arguments] : [];
-  if (node.getText().startsWith('KnexModule') && given.length > 1) return true;
-  return given
+export function isNamedConnection(node: ts.Node): boolean {
+  const args = ts.isCallExpression(node) ? [...node.arguments] : [];
+  if (node.getText().startsWith('KnexModule') && args.length > 1) return true;
+  return args
     .filter(ts.isObjectLiteralExpression)
     .some(({ properties }) =>
       properties.some((each) => /^(?:connection|context)?[nN]ame\b(?!: ['"]default['"])/.test(each.getText())),

@@ -6,26 +6,26 @@ import type { OrmRewriter } from '../stacks/seams.js';
 import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { endsOf } from './origins.js';
-import { findInSources, isImported, isInSources, isLoaded, oncePerService, sourcesOf } from './sources.js';
+import { findInSources, isImported, isInSources, isLoadedAtRunTime, oncePerService, sourcesOf } from './sources.js';
 import { fileOf } from './trace.js';
 
 const MAX_DEPTH = 4;
 
 /** Returns the file of each connection pool that a service makes. A place that runs more than once is listed twice. */
 export const findPools = oncePerService((code, orm: OrmRewriter): readonly string[] => {
-  const isRepeat = toDuplicatePoolTest(code);
-  const written = sourcesOf(code)
+  const isDuplicate = toDuplicatePoolTest(code);
+  const matched = sourcesOf(code)
     .flatMap(({ file, text }) => offsetsIn(text, orm).map((start) => ({ file, start })))
-    .filter(({ file }) => isLoaded(code, file))
+    .filter(({ file }) => isLoadedAtRunTime(code, file))
     .flatMap(({ file, start }) => {
       const source = code.project.source(file);
       if (source === null) return [file];
       const node = nodeAt(source, start);
-      if (isRepeat(node) || isOfNestModule(code, node)) return [];
+      if (isDuplicate(node) || isRedundantDataSource(code, node)) return [];
       return orm.clientClass === undefined && countRuns(code, node) > 1 ? [file, file] : [file];
     });
   const constructed = orm.clientClass === undefined ? [] : findClients(code, orm.clientClass);
-  return constructed.length > written.length ? constructed : written;
+  return constructed.length > matched.length ? constructed : matched;
 });
 
 /**
@@ -35,17 +35,21 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
 export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   const firstFiles = new Map<string, string>();
   return (node) => {
-    const made = ts.findAncestor(node, ts.isCallOrNewExpression);
-    if (made === undefined || made.arguments?.some(readsVariable) === true || isImported(code, fileOf(made)))
+    const creation = ts.findAncestor(node, ts.isCallOrNewExpression);
+    if (
+      creation === undefined ||
+      creation.arguments?.some(readsVariable) === true ||
+      isImported(code, fileOf(creation))
+    )
       return false;
-    const first = firstFiles.get(made.getText()) ?? fileOf(made);
-    firstFiles.set(made.getText(), first);
-    return first !== fileOf(made);
+    const first = firstFiles.get(creation.getText()) ?? fileOf(creation);
+    firstFiles.set(creation.getText(), first);
+    return first !== fileOf(creation);
   };
 }
 
 /** True for a `new DataSource` that adds no pool to `TypeOrmModule.forRoot`: inside it, or the only other and never initialized (for migrations). */
-export function isOfNestModule(code: Code, node: ts.Node): boolean {
+export function isRedundantDataSource(code: Code, node: ts.Node): boolean {
   const isModule = (each: ts.Node): boolean =>
     ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
   const countOutside = (callee: RegExp): number =>
@@ -98,13 +102,13 @@ export function findClients(code: Code, className: string): readonly string[] {
     return imported === null ? `${fileOf(node)} ${base}` : 'file' in imported ? imported.file : imported.package;
   };
   const places = new Map<unknown, readonly string[]>();
-  const isRepeat = toDuplicatePoolTest(code);
+  const isDuplicate = toDuplicatePoolTest(code);
   const isPlace = (node: ts.Node): node is ts.NewExpression | ts.ClassLikeDeclaration =>
     ts.isNewExpression(node) || ts.isClassLike(node);
   for (const node of findInSources(code, new RegExp(className), isPlace)) {
     const base = ts.isNewExpression(node) ? node.expression : baseOf(node);
     const from = base === undefined ? null : importedFrom(base);
-    if (from === null || isRepeat(node)) continue;
+    if (from === null || isDuplicate(node)) continue;
     const file = fileOf(node);
     // Without arguments, the clients of one schema have one address and share a transaction, so they count once.
     if (ts.isNewExpression(node) && (node.arguments ?? []).length === 0) places.set(from, [file]);
@@ -129,7 +133,7 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   if (depth > MAX_DEPTH) return 1;
   const fn = enclosingFunction(node);
   const owner = ts.findAncestor(node, ts.isClassLike);
-  if (isRepeated(node)) return 2;
+  if (runsPerElement(node)) return 2;
   if (owner !== undefined && isOfSingleton(node, owner)) return 1;
   if (owner !== undefined && (fn === null || ts.isConstructorDeclaration(fn)))
     return countInstances(code, owner, depth + 1);
@@ -154,7 +158,7 @@ function isOfSingleton(node: ts.Node, { name }: ts.ClassLikeDeclaration): boolea
 }
 
 /** Whether a node runs for each element of a list. A `while` or a counting loop around a connection is a retry. */
-export function isRepeated(node: ts.Node): boolean {
+export function runsPerElement(node: ts.Node): boolean {
   const fn = enclosingFunction(node);
   const loop = ts.findAncestor(node, (each) => ts.isForOfStatement(each) || ts.isForInStatement(each));
   if (loop !== undefined && (fn === null || isInside(loop, fn))) return true;

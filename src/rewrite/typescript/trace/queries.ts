@@ -90,12 +90,12 @@ function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
 function toLink(code: Code, node: Invocation): Link {
   const call = code.resolved(node);
   const callee = calleeOf(node);
-  const isOfOrm = call?.callee.kind === 'external' && findOrmRewriter(call.callee.module) !== undefined;
+  const isOrmCall = call?.callee.kind === 'external' && findOrmRewriter(call.callee.module) !== undefined;
   return {
     node,
     call,
     method: ts.isPropertyAccessExpression(callee) ? callee.name.text : '',
-    type: isOfOrm && call.callee.kind === 'external' ? call.callee.type : null,
+    type: isOrmCall && call.callee.kind === 'external' ? call.callee.type : null,
   };
 }
 
@@ -121,7 +121,7 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
       orm.unsupported.test(link.method) &&
       !(code.isJoined && orm.joinable?.test(link.method) === true),
   );
-  const action = isFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
+  const action = isRawFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
   if (
     unsupported !== undefined ||
     (action !== null &&
@@ -144,10 +144,10 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
       'transaction-shape',
       `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
     );
-  const given = argumentsOf(links.at(-1)?.node ?? node);
-  const passesCallback = given.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
+  const args = argumentsOf(links.at(-1)?.node ?? node);
+  const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
   const hasCallback =
-    !isLazy && given.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
+    !isLazy && args.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
   const callback = callbackOfQuery(code, chain);
   const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
   if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
@@ -178,7 +178,7 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
 }
 
 /** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
-function isFragment(code: Code, { node, orm, links }: Chain): boolean {
+function isRawFragment(code: Code, { node, orm, links }: Chain): boolean {
   if (orm.id !== 'knex' || links[0].method !== 'raw' || !/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? ''))
     return false;
   const isArgument = (value: ts.Node): boolean => {
@@ -235,12 +235,12 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
     .map((text) => (code.isJoined ? text.replace(RESTORED, '') : text))
     .filter((text) => NOT_IN_TRANSACTION.test(text));
   return unsupported.some(
-    (text) => !followsSessions(code) || NOT_IN_TRANSACTION.test(text.replace(SESSION_SETTING, '')),
+    (text) => !isolatesSessionSettings(code) || NOT_IN_TRANSACTION.test(text.replace(SESSION_SETTING, '')),
   );
 });
 
 /** True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose connections. */
-function followsSessions({ isJoined, context: { workspace, service } }: Code): boolean {
+function isolatesSessionSettings({ isJoined, context: { workspace, service } }: Code): boolean {
   return isJoined && service.orm !== 'prisma' && supports(workspace, service, 'sessionSettings');
 }
 

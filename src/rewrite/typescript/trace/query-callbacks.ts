@@ -10,8 +10,8 @@ import { alwaysFails, isRejection, isTail } from './uses.js';
 export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
   const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
   const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
-  const isServed = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
-  return isServed && last !== undefined && isFunctionNode(last) ? last : null;
+  const keepsTransaction = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
+  return keepsTransaction && last !== undefined && isFunctionNode(last) ? last : null;
 }
 
 /** True for `new Promise((resolve, reject) => pool.query(sql, (error, rows) => error ? reject(error) : resolve(rows)))`, or the same with `if`. */

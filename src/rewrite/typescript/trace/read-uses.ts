@@ -36,15 +36,16 @@ function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolea
   ) {
     // `order.items = value` counts as a use if the target is a field of `this`, or if a function on the stack mentions `items` again.
     const { name } = parent.left;
-    const readsIt = (node: ts.Node): boolean => node !== name && ts.isMemberName(node) && node.text === name.text;
+    const readsProperty = (node: ts.Node): boolean => node !== name && ts.isMemberName(node) && node.text === name.text;
     return (
-      parent.left.getText().startsWith('this.') || levels.some(({ frame }) => findIn(frame.fn, readsIt) !== undefined)
+      parent.left.getText().startsWith('this.') ||
+      levels.some(({ frame }) => findIn(frame.fn, readsProperty) !== undefined)
     );
   }
-  return !passesOn(parent) || isUsed(parent, levels, depth + 1);
+  return !carriesValue(parent) || isUsed(parent, levels, depth + 1);
 }
 
-function passesOn(node: ts.Node): boolean {
+function carriesValue(node: ts.Node): boolean {
   return [
     ts.isAwaitExpression,
     ts.isParenthesizedExpression,

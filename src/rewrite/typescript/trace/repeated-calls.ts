@@ -38,13 +38,13 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
 }
 
 /** Recognises a call of a project wrapper, such as `publishEvent(order)`, that only publishes and whose broker call cannot be captured. */
-export function findEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
-  return getOrMake(knownEntries(code.view), call, () => readEntry(code, call, trace));
+export function findPublishWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
+  return getOrMake(knownWrappers(code.view), call, () => readWrapper(code, call, trace));
 }
 
-const knownEntries = oncePerObject((_: Code['view']) => new Map<ts.Node, Repeated | null>());
+const knownWrappers = oncePerObject((_: Code['view']) => new Map<ts.Node, Repeated | null>());
 
-function readEntry(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
+function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
   const resolved = code.resolved(call);
   if (resolved?.callee.kind !== 'project' || resolved.effects.read || call.arguments.length === 0) return null;
   const publishes = publishesByFile(code.context.analysis.result, fileOf(call)).filter((each) =>
@@ -105,8 +105,8 @@ function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
 /** Returns the array or map that a publish drains, if the wrapper adds to it. Null if the wrapper only flushes. */
 function filledBuffer(step: PublishStep): ts.Node | null {
   const buffer = findBuffer(step);
-  const entry = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';
-  const fills = (method: string): boolean => entry.includes(`${buffer?.getText() ?? ''}.${method}(`);
+  const wrapperText = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';
+  const fills = (method: string): boolean => wrapperText.includes(`${buffer?.getText() ?? ''}.${method}(`);
   return ['push', 'unshift', 'add', 'set'].some(fills) ? buffer : null;
 }
 

@@ -7,7 +7,7 @@ import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { StandIn } from '../stacks/stand-ins.js';
 import type { Code } from './code.js';
 import { isLogging, isTelemetry, methodOf } from './external-calls.js';
-import { isFollowed, isNothing, observerOf, onlyReports, settlerOf } from './observers.js';
+import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
 import { calledBy } from './origins.js';
 import { fileOf, type Frame, type FrameKind } from './trace.js';
 
@@ -30,7 +30,7 @@ export interface ResultUses {
 }
 
 /** Where the publish result is within a value. A promise of a value counts as that value. */
-export interface Held {
+export interface ResultPosition {
   /** The number of arrays around the result: 1 in `[result]`. */
   readonly lists: number;
   /** `answer`: the value is the result. `observable`: it emits the result. `container`: it is an object with the result somewhere inside. */
@@ -39,8 +39,8 @@ export interface Held {
   readonly isField?: boolean;
 }
 
-export const ANSWER: Held = { lists: 0, as: 'answer' };
-const CONTAINER: Held = { lists: 0, as: 'container' };
+export const ANSWER: ResultPosition = { lists: 0, as: 'answer' };
+const CONTAINER: ResultPosition = { lists: 0, as: 'container' };
 
 const JOB_METHODS = /^(?:finished|waitUntilFinished|getState|isCompleted|isFailed|promote|changeDelay|updateProgress)$/;
 /** Nest drops what these entry points return. */
@@ -71,13 +71,13 @@ export class ResultWalk {
   ) {}
 
   /** Records in `uses` what the code around `node` does with its value. `at` is the call frame, and `held` locates the result in the value. */
-  follow(node: ts.Node, at: Frame, held: Held): void {
+  follow(node: ts.Node, at: Frame, held: ResultPosition): void {
     const { parent } = node;
     const seen = getOrMake(this.seen, node, () => new Set<string>());
     const key = `${held.as} ${held.lists} ${held.isField === true} ${at.site?.end ?? ''}`;
     if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);
-    if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.escape(node);
+    if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.markDoubtful(node);
     if (isPassedOn(node)) return this.follow(parent, at, held);
     if (isInLog(node)) return this.log();
     if (isTested(node)) return this.test(node, held);
@@ -96,10 +96,14 @@ export class ResultWalk {
     if (ts.isPropertyAccessExpression(parent)) return this.followMember(parent, at, held);
     if (ts.isElementAccessExpression(parent) && parent.expression === node)
       return held.lists > 0 ? this.follow(parent, at, elementOf(held)) : this.read('', parent, at, held);
-    this.escape(node);
+    this.markDoubtful(node);
   }
 
-  bind(declaration: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement, at: Frame, held: Held): void {
+  bind(
+    declaration: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement,
+    at: Frame,
+    held: ResultPosition,
+  ): void {
     const { name } = declaration;
     if (ts.isIdentifier(name))
       return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
@@ -107,7 +111,7 @@ export class ResultWalk {
       if (element.dotDotDotToken || held.as === 'container') this.bind(element, at, { ...CONTAINER, isField: true });
       else if (ts.isObjectBindingPattern(name))
         this.read((element.propertyName ?? element.name).getText(), element, at, held);
-      else if (held.lists === 0) this.need(element);
+      else if (held.lists === 0) this.markNeeded(element);
       else if (this.mayHold(declaration, element)) this.bind(element, at, elementOf(held));
     }
   }
@@ -121,28 +125,28 @@ export class ResultWalk {
     return own !== undefined && this.seen.has(own);
   }
 
-  private store(target: ts.Expression, at: Frame, held: Held): void {
+  private store(target: ts.Expression, at: Frame, held: ResultPosition): void {
     const declaration = ts.isIdentifier(target) ? findVariable(target, target.text) : null;
     if (declaration !== null && ts.isVariableDeclaration(declaration) && enclosingFunction(declaration) !== null)
       this.bind(declaration, at, held);
-    else this.escape(target);
+    else this.markDoubtful(target);
   }
 
   /** Handles `if (result)`. A stand-in of `undefined` would change the branch, and an invented value might. */
-  private test(node: ts.Node, held: Held): void {
+  private test(node: ts.Node, held: ResultPosition): void {
     if (held.lists > 0 || held.as !== 'answer') return;
-    if (this.standIn.kind === 'nothing') this.need(node);
-    if (this.standIn.kind === 'invented') this.escape(node);
+    if (this.standIn.kind === 'nothing') this.markNeeded(node);
+    if (this.standIn.kind === 'invented') this.markDoubtful(node);
   }
 
-  private followReturn(node: ts.Node, at: Frame, held: Held): void {
+  private followReturn(node: ts.Node, at: Frame, held: ResultPosition): void {
     let own: Frame | null = at;
     while (own !== null && own.fn !== enclosingFunction(node)) own = own.parent;
-    if (own?.kind !== 'executor') this.leave(own ?? rootAt(node, at), node, held);
+    if (own?.kind !== 'executor') this.followToCaller(own ?? rootAt(node, at), node, held);
   }
 
   /** Follows what a frame's function returns, or its executor resolves to. */
-  leave(frame: Frame, node: ts.Node, held: Held): void {
+  followToCaller(frame: Frame, node: ts.Node, held: ResultPosition): void {
     const { fn, kind, site, parent } = frame;
     if (kind === 'listener' || kind === 'awaited-listener') return;
     const host = ts.isCallExpression(fn.parent) && kind !== 'call' ? methodOf(fn.parent) : '';
@@ -155,16 +159,16 @@ export class ResultWalk {
     const decorators = decoratorNames(fn);
     const callers = this.code.callersOf(fn).filter((call) => !isTestFile(fileOf(call)));
     const isUnknown = callers.length === 0 && !decorators.some((name) => IGNORES_RESULT.test(name));
-    if (isUnknown || decorators.some((name) => ANSWERS_CLIENT.test(name))) this.escape(node);
+    if (isUnknown || decorators.some((name) => ANSWERS_CLIENT.test(name))) this.markDoubtful(node);
     for (const call of callers) this.follow(call, rootAt(call, frame), held);
   }
 
-  private followArgument(node: ts.Node, call: ts.CallExpression, at: Frame, held: Held): void {
+  private followArgument(node: ts.Node, call: ts.CallExpression, at: Frame, held: ResultPosition): void {
     const { expression: callee } = call;
     const text = callee.getText();
-    if (settlerOf(callee, at) === 'resolve') return this.leave(at, node, held);
+    if (settlerOf(callee, at) === 'resolve') return this.followToCaller(at, node, held);
     if (/^(?:last|first)ValueFrom$/.test(methodOf(call)))
-      return held.as === 'observable' ? this.follow(call, at, ANSWER) : this.need(node);
+      return held.as === 'observable' ? this.follow(call, at, ANSWER) : this.markNeeded(node);
     if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, held);
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
     if (isTelemetry(call)) return this.log();
@@ -172,49 +176,55 @@ export class ResultWalk {
     if (resolved?.kind !== 'project')
       return ts.isPropertyAccessExpression(callee) && callee.name.text === 'push'
         ? this.store(callee.expression, at, { ...held, lists: held.lists + 1 })
-        : this.escape(node);
+        : this.markDoubtful(node);
     for (const { span } of resolved.functions) {
       const fn = this.code.functionAt(span);
       const parameter = fn?.parameters[call.arguments.findIndex((each) => each === node)];
       if (fn === null || parameter === undefined || parameter.dotDotDotToken || call.arguments.some(ts.isSpreadElement))
-        this.escape(node);
+        this.markDoubtful(node);
       else this.bind(parameter, { parent: at, site: call, kind: 'call', fn }, held);
     }
   }
 
-  private followMember(member: ts.PropertyAccessExpression, at: Frame, held: Held): void {
+  private followMember(member: ts.PropertyAccessExpression, at: Frame, held: ResultPosition): void {
     const name = member.name.text;
     const call = callOf(member);
     if (call === null) return this.read(name, member, at, held);
     const [first] = call.arguments;
-    if (name === 'then' && !isNothing(first))
-      return isFollowed(call, at) ? this.passTo(first, call, 'then', at, held) : this.need(call);
+    if (name === 'then' && !isNullish(first))
+      return canFollowSettling(call, at) ? this.passTo(first, call, 'then', at, held) : this.markNeeded(call);
     if (/^(?:then|catch|finally|promise)$/.test(name)) return this.follow(call, at, held);
     if (held.lists > 0) return this.followListMethod(call, at, held);
-    if (held.as === 'container') return JOB_METHODS.test(name) ? this.need(call) : this.escape(call);
-    if (held.as !== 'observable') return this.need(call);
+    if (held.as === 'container') return JOB_METHODS.test(name) ? this.markNeeded(call) : this.markDoubtful(call);
+    if (held.as !== 'observable') return this.markNeeded(call);
     if (name === 'toPromise') return this.follow(call, at, ANSWER);
     if (name === 'subscribe') return this.observe(call, at);
     if (name !== 'pipe' || !call.arguments.every((each) => PASSING_OPERATORS.test(each.getText())))
-      return this.need(call);
-    this.escape(call);
+      return this.markNeeded(call);
+    this.markDoubtful(call);
     this.follow(call, at, held);
   }
 
-  private followListMethod(call: ts.CallExpression, at: Frame, held: Held): void {
+  private followListMethod(call: ts.CallExpression, at: Frame, held: ResultPosition): void {
     const name = methodOf(call);
     if (name === 'push') return;
     if (name === 'flat') return this.follow(call, at, { ...held, lists: Math.max(1, held.lists - 1) });
-    if (!/^(?:map|forEach|filter|some|every)$/.test(name)) return this.escape(call);
+    if (!/^(?:map|forEach|filter|some|every)$/.test(name)) return this.markDoubtful(call);
     if (call.arguments[0]?.getText() === 'Boolean') this.test(call, elementOf(held));
     else this.passTo(call.arguments[0], call, 'map', at, elementOf(held));
     if (name === 'filter') this.follow(call, at, held);
   }
 
-  private passTo(fn: ts.Node | undefined, site: ts.CallExpression, kind: FrameKind, at: Frame, held: Held): void {
-    if (fn === undefined || isNothing(fn)) return;
-    if (settlerOf(fn, at) === 'resolve') return this.leave(at, fn, held);
-    if (!isFunctionNode(fn)) return /^console\.\w+$/.test(fn.getText()) ? this.log() : this.escape(fn);
+  private passTo(
+    fn: ts.Node | undefined,
+    site: ts.CallExpression,
+    kind: FrameKind,
+    at: Frame,
+    held: ResultPosition,
+  ): void {
+    if (fn === undefined || isNullish(fn)) return;
+    if (settlerOf(fn, at) === 'resolve') return this.followToCaller(at, fn, held);
+    if (!isFunctionNode(fn)) return /^console\.\w+$/.test(fn.getText()) ? this.log() : this.markDoubtful(fn);
     const [parameter] = fn.parameters;
     // In an executor the frame stays, so that its `resolve` is recognised.
     const frame = at.kind === 'executor' ? at : { parent: at, site, kind, fn };
@@ -223,13 +233,14 @@ export class ResultWalk {
 
   private observe(subscribe: ts.CallExpression, at: Frame): void {
     const observer = observerOf(subscribe);
-    if (observer === null || !isFollowed(subscribe, at)) return this.need(subscribe);
+    if (observer === null || !canFollowSettling(subscribe, at)) return this.markNeeded(subscribe);
     if (!isDiscarded(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
-      this.escape(subscribe);
+      this.markDoubtful(subscribe);
     const { next, error, complete } = observer;
-    if (![next, complete].every((each) => each === undefined || onlyReports(each, at))) return this.need(subscribe);
-    if (error !== undefined && !isNothing(error)) {
-      if (!onlyReports(error, at)) this.escape(error);
+    if (![next, complete].every((each) => each === undefined || onlyReports(each, at)))
+      return this.markNeeded(subscribe);
+    if (error !== undefined && !isNullish(error)) {
+      if (!onlyReports(error, at)) this.markDoubtful(error);
       this.uses.observesError = true;
       this.uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
     }
@@ -237,31 +248,31 @@ export class ResultWalk {
   }
 
   /** Handles a read of the property `name`, which is '' for a computed one. */
-  private read(name: string, field: ts.Node, at: Frame, held: Held): void {
+  private read(name: string, field: ts.Node, at: Frame, held: ResultPosition): void {
     const { kind, fields } = this.standIn;
-    if (held.lists > 0) return name === 'length' ? undefined : this.need(field);
+    if (held.lists > 0) return name === 'length' ? undefined : this.markNeeded(field);
     if (held.as === 'container') {
       const mayThrow = held.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
-      if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.escape(field);
+      if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
       return this.follow(field, at, { ...held, isField: true });
     }
-    if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.need(field);
+    if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeeded(field);
     if (isSafelyLogged(field)) return this.log();
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
-    if (kind === 'job' && name === 'id' && !isTakenForNumber(field)) return void this.uses.ids.push(field);
-    if (fields?.test(name) === true) this.escape(field);
-    else this.need(field);
+    if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.ids.push(field);
+    if (fields?.test(name) === true) this.markDoubtful(field);
+    else this.markNeeded(field);
   }
 
   private log(): void {
     this.uses.isLogged = true;
   }
 
-  private escape(node: ts.Node): void {
+  private markDoubtful(node: ts.Node): void {
     this.uses.escapes.push(node);
   }
 
-  private need(node: ts.Node): void {
+  private markNeeded(node: ts.Node): void {
     this.uses.needs.push(node);
   }
 }
@@ -291,7 +302,7 @@ export function isOnlyLogged({ parent }: ts.Node): boolean {
   );
 }
 
-function elementOf(held: Held): Held {
+function elementOf(held: ResultPosition): ResultPosition {
   return { ...held, lists: held.lists - 1 };
 }
 
@@ -360,8 +371,8 @@ function isTested(node: ts.Node): boolean {
   );
 }
 
-function isTakenForNumber({ parent }: ts.Node): boolean {
-  if (isWrapping(parent)) return isTakenForNumber(parent);
+function isUsedAsNumber({ parent }: ts.Node): boolean {
+  if (isWrapping(parent)) return isUsedAsNumber(parent);
   return /^(?:\+|(?:Number|Number\.parseInt|parseInt|BigInt)\()/.test(parent.getText());
 }
 

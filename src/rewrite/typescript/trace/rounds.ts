@@ -18,7 +18,7 @@ export interface Rounds {
 /** Splits a handler at its loops. Returns null if no loop qualifies, or if a publish would be separated from its write. */
 export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Rounds | null {
   const bodies = [...new Set(findings.flatMap((finding) => roundOf(fn, finding) ?? []))];
-  if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsAlone(fn, each))))
+  if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsByItself(fn, each))))
     return null;
   // A key that says for each loop whether the effect is before, inside or after it.
   const sectionOf = (effect: Publish | Write): string =>
@@ -27,7 +27,7 @@ export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Roun
     ...finding,
     writes: finding.writes.filter((write) => sectionOf(write) === sectionOf(finding.publish)),
   }));
-  if (!divided.every((finding) => followsOwnWrite(fn, finding, fn))) return null;
+  if (!divided.every((finding) => alwaysFollowsWrite(fn, finding, fn))) return null;
   return { bodies, parts: [...groupBy(divided, ({ publish }) => sectionOf(publish)).values()] };
 }
 
@@ -38,7 +38,7 @@ function siteOf(fn: FunctionNode, effect: Publish | Write): ts.Node {
 }
 
 /** True if the handler awaits a write (its order is not 'started'), and holds no transaction open around it. */
-function commitsAlone(fn: FunctionNode, write: Write): boolean {
+function commitsByItself(fn: FunctionNode, write: Write): boolean {
   const site = siteOf(fn, write);
   return (
     site !== fn &&
@@ -55,7 +55,7 @@ function commitsAlone(fn: FunctionNode, write: Write): boolean {
 function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
   const publish = siteOf(fn, finding.publish);
   const isRound = (node: ts.Node): node is ts.Block =>
-    ts.isBlock(node) && ts.isIterationStatement(node.parent, false) && followsOwnWrite(fn, finding, node);
+    ts.isBlock(node) && ts.isIterationStatement(node.parent, false) && alwaysFollowsWrite(fn, finding, node);
   const body = ts.findAncestor(publish, isRound);
   if (body === undefined || enclosingFunction(body) !== fn || !isAsync(fn)) return undefined;
   const writes = finding.writes.map((write) => siteOf(fn, write));
@@ -69,7 +69,7 @@ function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
 }
 
 /** Whether each path from the start of a node to the publish has one of the finding's writes. */
-function followsOwnWrite(fn: FunctionNode, { publish, writes }: Finding, root: ts.Node): boolean {
+function alwaysFollowsWrite(fn: FunctionNode, { publish, writes }: Finding, root: ts.Node): boolean {
   const sites = writes.map((write) => siteOf(fn, write));
   const alwaysWrites = (node: ts.Statement | undefined): boolean => {
     if (node === undefined) return false;

@@ -46,7 +46,7 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     if (first === undefined || (lockingOf(text) === null && !LOCKING_CALL.test(text))) return null;
     const [table] = findReadTables(statements.join(' '));
     const criteria = table === undefined ? criteriaOf(calls) : parametersAfterWhere(calls, statements);
-    return { step, kind: 'update', isKeyed, table: normalize(table ?? tableOf(first, calls)), criteria };
+    return { step, kind: 'update', isKeyed, table: normalizeTableName(table ?? tableOf(first, calls)), criteria };
   }
   if (call !== undefined) {
     const kind = upserts || savesLoadedRow(code, step, call) ? 'update' : (kindOf(code, call) ?? 'update');
@@ -54,14 +54,20 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     // An instance belongs to the model that has loaded it.
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
     if (load !== undefined)
-      return { step, kind, isKeyed, table: normalize(modelNameOf(receiverOf(load))), criteria: [receiver] };
+      return { step, kind, isKeyed, table: normalizeTableName(modelNameOf(receiverOf(load))), criteria: [receiver] };
     const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : tableOf(call, calls);
-    return { step, kind, isKeyed, table: normalize(table), criteria: criteriaOf(calls) };
+    return { step, kind, isKeyed, table: normalizeTableName(table), criteria: criteriaOf(calls) };
   }
   const write = statements.map(findWrite).find((each) => each !== null);
   if (write === undefined) return null;
   const kind = upserts ? 'update' : write.kind;
-  return { step, kind, isKeyed, table: normalize(write.table), criteria: parametersAfterWhere(calls, statements) };
+  return {
+    step,
+    kind,
+    isKeyed,
+    table: normalizeTableName(write.table),
+    criteria: parametersAfterWhere(calls, statements),
+  };
 }
 
 /** Returns the text of a query, with the SQL that it is given. */
@@ -73,18 +79,18 @@ export const textOf = oncePerView((code: Code, node: ts.Expression): string =>
 export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
   const inSql = findReadTables(statementsOf(code, node).join(' '));
-  return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalize);
+  return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalizeTableName);
 });
 
 const statementsOf = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
-  const own = callsOf(node);
+  const chainCalls = callsOf(node);
   // A prepared statement got its SQL where it was made.
-  const prepared = own
+  const prepared = chainCalls
     .filter((call) => ts.isCallExpression(call) && methodOf(call) === 'execute')
     .flatMap((call) => endsOf(code, receiverOf(call)))
     .filter(ts.isCallExpression)
     .filter((call) => methodOf(call) === 'prepare');
-  const calls = [...own, ...prepared];
+  const calls = [...chainCalls, ...prepared];
   return calls.flatMap((call) =>
     argumentsOf(call)
       .slice(0, 1)
@@ -115,22 +121,22 @@ function callsOf(node: ts.Expression): readonly Invocation[] {
 }
 
 function criteriaOf(calls: readonly Invocation[]): readonly ts.Node[] {
-  const given = calls.flatMap(argumentsOf);
+  const args = calls.flatMap(argumentsOf);
   const named = [
     ...calls
       .filter((each) => ts.isCallExpression(each) && /where|^findById$/i.test(methodOf(each)))
       .flatMap(argumentsOf),
-    ...given
+    ...args
       .filter(ts.isObjectLiteralExpression)
       .flatMap(({ properties }) => properties.filter((each) => keyOf(each) === 'where')),
   ];
-  return named.length > 0 ? named : given;
+  return named.length > 0 ? named : args;
 }
 
 /** Of `query('UPDATE … WHERE id = $2', [state, id])`, returns `id`. */
 function parametersAfterWhere(calls: readonly Invocation[], statements: readonly string[]): readonly ts.Node[] {
-  const given = calls.flatMap(argumentsOf);
-  const [statement, values] = given;
+  const args = calls.flatMap(argumentsOf);
+  const [statement, values] = args;
   const text = statements.at(-1) ?? '';
   const at = text.search(/\bWHERE\b/i);
   if (
@@ -140,7 +146,7 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
     values === undefined ||
     !ts.isArrayLiteralExpression(values)
   )
-    return given;
+    return args;
   return [...text.matchAll(/\$(\d+)|\?/g)].flatMap(({ index, 1: number }, order) =>
     index < at ? [] : (values.elements[number === undefined ? order : Number(number) - 1] ?? values),
   );
@@ -165,7 +171,7 @@ function receiverOf(call: Invocation): ts.Expression {
 /** Returns the text that names a chain's table: an argument, as in `db('orders')` and `manager.insert(Order, …)`, or else the receiver. */
 function tableOf(call: Invocation, calls: readonly Invocation[]): string {
   const receiver = modelNameOf(receiverOf(call));
-  const isGeneral = (text: string): boolean =>
+  const isClient = (text: string): boolean =>
     /(?:^|\.|\()(?:db|knex|tx|trx|em|\w*[mM]anager|dataSource)\)?$/.test(text);
   const named = calls
     .filter(ts.isCallExpression)
@@ -174,12 +180,12 @@ function tableOf(call: Invocation, calls: readonly Invocation[]): string {
         /^(?:into|from|table|insertInto|updateTable|(?:select|delete)From|\$relatedQuery|get\w*Repository)$/.test(
           methodOf(each),
         ) ||
-        isGeneral(receiverOf(each).getText()) ||
+        isClient(receiverOf(each).getText()) ||
         startsBuilder(each),
     )
     .flatMap((each) => each.arguments[0] ?? [])
-    .find((each) => ts.isStringLiteralLike(each) || isModuleName(each));
-  return named?.getText() ?? (isGeneral(receiver) ? (argumentsOf(call)[0]?.getText() ?? receiver) : receiver);
+    .find((each) => ts.isStringLiteralLike(each) || isTopLevelName(each));
+  return named?.getText() ?? (isClient(receiver) ? (argumentsOf(call)[0]?.getText() ?? receiver) : receiver);
 }
 
 /** True for the first call of `update(orders).set(…)`, whatever the client is called. */
@@ -195,14 +201,14 @@ function modelNameOf(receiver: ts.Expression): string {
   return (model?.arguments[0] ?? receiver).getText().replace(/\.name$/, '');
 }
 
-function isModuleName(node: ts.Expression): boolean {
-  if (ts.isPropertyAccessExpression(node)) return isModuleName(node.expression);
+function isTopLevelName(node: ts.Expression): boolean {
+  if (ts.isPropertyAccessExpression(node)) return isTopLevelName(node.expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   return ts.isIdentifier(node) && (declaration === null || enclosingFunction(declaration) === null);
 }
 
 /** Reduces source text to a table name as in `RowChange.table`: `this.orderRepository` and `'orders'` both give `order`. */
-export function normalize(text: string): string {
+export function normalizeTableName(text: string): string {
   const words = text.replace(/\.(?:\$?query|createQueryBuilder|where)\([^]*/, '').match(/[A-Za-z]\w*/g) ?? [];
   return toTableKey((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));
 }

@@ -37,14 +37,14 @@ export function importsOf(project: Project, { file, text }: Source): readonly st
 const findSources = oncePerService((code, _: null): readonly Source[] => {
   const { root } = code.context.service;
   const { project } = code;
-  const counts = ({ file }: Source): boolean =>
+  const isProduction = ({ file }: Source): boolean =>
     !code.isGenerated(file) &&
     !code.context.services.some(({ outbox }) => isInFolder(file, outbox)) &&
     !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
   const found = new Set<Source>();
   const add = (file: string): void => {
     const source = sourceAt(project, file);
-    if (source !== null && !found.has(source) && counts(source)) found.add(source);
+    if (source !== null && !found.has(source) && isProduction(source)) found.add(source);
   };
   filesIn(project.workspace, root).forEach(add);
   // The loop also visits the files that it adds.
@@ -71,7 +71,7 @@ export function isInSources(code: Code, mention: RegExp | string): boolean {
 }
 
 /** True if the service loads the file at run time. A connection file that no source imports only configures the migration tool. */
-export function isLoaded(code: Code, file: string): boolean {
+export function isLoadedAtRunTime(code: Code, file: string): boolean {
   const { findings, subscribers } = code.context.analysis.result;
   if (findings.some(({ handler }) => handler.file === file) || subscribers.some((each) => each.file === file))
     return true;

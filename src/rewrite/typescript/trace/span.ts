@@ -53,7 +53,7 @@ export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.N
   if (small?.isReturned !== true) return small;
   // The span can exit early. Prefer extending it to the end of its block, so that the function can just `return withOutbox(…)`.
   const whole = growSpan(code, handler, nodes, ({ list }) => list.statements.slice(-1)) ?? small;
-  if (!isAsync(whole.fn) || (endsFunction(whole) && !isBetterLeftOut(small, whole))) return whole;
+  if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallSpan(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
 }
 
@@ -63,16 +63,16 @@ export function findSpanInTransaction(
   handler: FunctionNode,
   findings: readonly Finding[],
 ): StatementSpan | null {
-  const isHeld = ({ kind, writes }: Finding): boolean =>
+  const isInsideTransaction = ({ kind, writes }: Finding): boolean =>
     kind === 'phantom-event' && !writes.flatMap(transactionsOf).includes(null);
-  if (!code.isJoined || !findings.every(isHeld)) return null;
-  const own = rangeOf(handler.body ?? handler);
+  if (!code.isJoined || !findings.every(isInsideTransaction)) return null;
+  const bodyRange = rangeOf(handler.body ?? handler);
   const anchors = findings
     .flatMap(({ publish, writes }) => [publish, ...writes])
     .flatMap((effect) => {
-      const calls = [...effect.path, effect].map(({ span }) => span).filter((span) => isWithin(span, own));
+      const calls = [...effect.path, effect].map(({ span }) => span).filter((span) => isWithin(span, bodyRange));
       // The first of them may be the call that is passed the transaction's callback.
-      const innermost = calls.findLast((span) => isWithin(span, calls[0] ?? own));
+      const innermost = calls.findLast((span) => isWithin(span, calls[0] ?? bodyRange));
       return (innermost && findNode(handler.getSourceFile(), innermost)) ?? [];
     });
   const span = growSpan(code, handler, anchors, () => [], true);
@@ -98,7 +98,7 @@ export function endsFunction({ fn, statements }: StatementSpan): boolean {
 }
 
 /** True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned promise in a `try`. */
-function isBetterLeftOut(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
+function prefersSmallSpan(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
   if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
   const waits = (node: ts.Node): boolean =>
     ts.isAwaitExpression(node) && enclosingFunction(node) === fn && !covers(small, node);
@@ -147,13 +147,13 @@ export function covers({ statements }: Region, node: ts.Node): boolean {
 /** Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's transaction. */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   // A decorator that opens the transaction stays outside.
-  const own = rangeOf(handler.body ?? handler);
-  const isOwn = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, own);
+  const bodyRange = rangeOf(handler.body ?? handler);
+  const isInBody = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, bodyRange);
   const spans = findings.flatMap(({ publish, writes }) => [
-    ...[publish, ...writes].map((effect) => [...effect.path, effect].map(({ span }) => span).find(isOwn)),
+    ...[publish, ...writes].map((effect) => [...effect.path, effect].map(({ span }) => span).find(isInBody)),
     ...writes.map(({ transaction }) => transaction?.span),
   ]);
-  return spans.filter(isOwn).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
+  return spans.filter(isInBody).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
 }
 
 /** The calls in the handler by which a unit of work begins the writes' transactions, as in `await work.begin()`. */

@@ -13,9 +13,14 @@ export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame
   const owner = ts.isIdentifier(expression) ? findVariable(expression, expression.text)?.parent.parent : undefined;
   if (owner !== undefined && ts.isNewExpression(owner) && owner.expression.getText() === 'Promise') return null;
   const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
-  const made = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text)?.initializer : receiver;
+  const receiverValue = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text)?.initializer : receiver;
   // The `done()` of an S3 upload runs that upload.
-  if (made !== undefined && ts.isNewExpression(made) && made.expression.getText().endsWith('Upload')) return 'other';
+  if (
+    receiverValue !== undefined &&
+    ts.isNewExpression(receiverValue) &&
+    receiverValue.expression.getText().endsWith('Upload')
+  )
+    return 'other';
   const { parameters } = (levelsOf({ node, frame }).at(-1) ?? { frame }).frame.fn;
   const takesOnlyMessage = parameters.length <= 1 && parameters.every(({ name }) => ts.isIdentifier(name));
   const isResponse = /^(?:res|response)\.(?!n?ac?k|reject|term)/.test(expression.getText());

@@ -58,13 +58,13 @@ export function traceSpan(
   newTracer: () => Tracer,
   { fn, statements, chain, callbacks, isInTransaction = false }: StatementSpan | ExpressionSpan,
 ): readonly Step[] {
-  if (chain !== undefined) return newTracer().trace({ ...rootOf(fn, [chain]), chain });
-  return (callbacks?.parts ?? [{ ...rootOf(fn, statements), isInTransaction }]).flatMap((part): readonly Step[] =>
+  if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
+  return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap((part): readonly Step[] =>
     'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
   );
 }
 
-function rootOf(fn: FunctionNode, statements: readonly ts.Node[]): Frame {
+function rootFrame(fn: FunctionNode, statements: readonly ts.Node[]): Frame {
   return { parent: null, site: null, kind: 'root', fn, statements };
 }
 
@@ -105,35 +105,39 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 
   /** Reads a call of the callback. `passed` names the previous step's error, which is only forwarded. */
-  const readAnswer = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
+  const readCallbackCall = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
     const [error, ...results] = call.arguments;
     if (call.expression.getText() !== name || findVariable(call, name)?.parent !== fn) return false;
     if (error === undefined || /^(?:null|undefined)$/.test(error.getText()))
       return !results.some(hasEffect) && successes.push(call) > 0;
     const isPassed = error.getText() === passed;
     if (results.length > 0 || !(isPassed || ts.isNewExpression(error))) return false;
-    if (!isPassed) parts.push({ failure: call, frame: rootOf(host, [call]) });
+    if (!isPassed) parts.push({ failure: call, frame: rootFrame(host, [call]) });
     return failures.push(call.expression) > 0;
   };
 
   /** Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function. */
   const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
-    const [work, next, given] = [findCallbackified(code, call), call.arguments.at(-1), call.arguments.slice(0, -1)];
+    const [work, next, leadingArgs] = [
+      findCallbackified(code, call),
+      call.arguments.at(-1),
+      call.arguments.slice(0, -1),
+    ];
     const query = findChain(code, call);
-    const own =
+    const frames =
       query !== null && callbackOfQuery(code, query) !== null
-        ? [{ ...rootOf(host, [call]), chain: call }]
-        : work?.body && [rootOf(host, given), rootOf(work, [work.body])];
-    if (own === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
-    if (!ts.isBlock(next.body) || !given.every((each) => isPlain(host, each))) return false;
+        ? [{ ...rootFrame(host, [call]), chain: call }]
+        : work?.body && [rootFrame(host, leadingArgs), rootFrame(work, [work.body])];
+    if (frames === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
+    if (!ts.isBlock(next.body) || !leadingArgs.every((each) => isPlain(host, each))) return false;
     const error = next.parameters[0]?.name.getText() ?? null;
     const [guard] = next.body.statements;
     if (guard === undefined || !ts.isIfStatement(guard) || guard.expression.getText() !== error) return false;
-    const passes = findGuardedCall(guard);
-    parts.push(...own);
+    const errorCall = findGuardedCall(guard);
+    parts.push(...frames);
     return (
-      passes?.arguments[0]?.getText() === error &&
-      readAnswer(next, passes, error) &&
+      errorCall?.arguments[0]?.getText() === error &&
+      readCallbackCall(next, errorCall, error) &&
       readBlock(next, next.body.statements.slice(1))
     );
   };
@@ -146,23 +150,25 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     const promise = receiverOf(then);
     if (next === undefined || !isFunctionNode(next) || isAsync(next) || next.parameters.length > 0) return false;
     if (promise === null || !isPlain(host, promise) || onError?.getText() !== name || other !== undefined) return false;
-    parts.push({ ...rootOf(host, [promise]), chain: promise });
+    parts.push({ ...rootFrame(host, [promise]), chain: promise });
     failures.push(onError);
     return ts.isBlock(next.body)
       ? readBlock(next, next.body.statements)
-      : ts.isCallExpression(next.body) && readAnswer(next, next.body, null);
+      : ts.isCallExpression(next.body) && readCallbackCall(next, next.body, null);
   };
 
   const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
     const isRead = block.slice(0, -1).every((statement) => {
-      if (isPlain(host, statement)) return parts.push(rootOf(host, [statement])) > 0;
+      if (isPlain(host, statement)) return parts.push(rootFrame(host, [statement])) > 0;
       if (!ts.isIfStatement(statement) || !isPlain(host, statement.expression)) return false;
-      parts.push(rootOf(host, [statement.expression]));
+      parts.push(rootFrame(host, [statement.expression]));
       const call = findGuardedCall(statement);
-      return call !== null && readAnswer(host, call, null);
+      return call !== null && readCallbackCall(host, call, null);
     });
     const last = callOf(block.at(-1));
-    return isRead && last !== null && (readAnswer(host, last, null) || readPromise(host, last) || readStep(host, last));
+    return (
+      isRead && last !== null && (readCallbackCall(host, last, null) || readPromise(host, last) || readStep(host, last))
+    );
   };
 
   const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
@@ -193,8 +199,9 @@ function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | 
   const [only, ...others] = callee?.kind === 'project' ? callee.functions : [];
   const fn = only === undefined || others.length > 0 ? null : code.functionAt(only.span);
   const name = unwrap(call.expression);
-  const made = ts.isIdentifier(name) ? findVariable(name, name.text)?.initializer : undefined;
-  const isCallbackified = made !== undefined && ts.isCallExpression(made) && methodOf(made) === 'callbackify';
+  const definition = ts.isIdentifier(name) ? findVariable(name, name.text)?.initializer : undefined;
+  const isCallbackified =
+    definition !== undefined && ts.isCallExpression(definition) && methodOf(definition) === 'callbackify';
   const isSimple = fn?.parameters.every(({ initializer }) => initializer === undefined || !hasEffect(initializer));
   return fn !== null && isAsync(fn) && isCallbackified && isSimple === true ? fn : null;
 }

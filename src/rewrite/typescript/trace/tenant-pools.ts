@@ -25,7 +25,7 @@ export const findTenantDatabases = oncePerService((code: Code, _: null): string 
 function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
   return (
     ts.isCallOrNewExpression(maker) &&
-    variesInAddress(maker) &&
+    hasVariableAddress(maker) &&
     [maker, at].some((node) => isStoredByKey(code, node) || isMadeOnDemand(node))
   );
 }
@@ -44,7 +44,7 @@ function isMadeOnDemand(pool: ts.Node): boolean {
 }
 
 /** True if a pool's connection options use a parameter or local variable, other than in the `SAME_DATABASE` options. */
-function variesInAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
+function hasVariableAddress(maker: ts.CallExpression | ts.NewExpression): boolean {
   const fn = enclosingFunction(maker);
   let varies = false;
   for (const argument of maker.arguments ?? [])
@@ -64,23 +64,23 @@ function isStoredByKey(code: Code, pool: ts.Node): boolean {
   if (fn === null) return false;
   const holder = ts.findAncestor(pool, (node) => ts.isVariableDeclaration(node) || ts.isBinaryExpression(node));
   const name = holder?.getChildAt(0).getText();
-  const keeps = (key: ts.Node | undefined, value: ts.Node | undefined): boolean =>
+  const storesPool = (key: ts.Node | undefined, value: ts.Node | undefined): boolean =>
     key !== undefined &&
     value !== undefined &&
     !isConstant(key) &&
     findIn(value.parent, (node) => isInside(node, value) && (node === pool || node.getText() === name)) !== undefined;
   const store = findIn(fn, (node) =>
     ts.isCallExpression(node)
-      ? node.expression.getText().endsWith('.set') && keeps(node.arguments[0], node.arguments[1])
+      ? node.expression.getText().endsWith('.set') && storesPool(node.arguments[0], node.arguments[1])
       : ts.isBinaryExpression(node) &&
         isAssignment(node) &&
         ts.isElementAccessExpression(node.left) &&
-        keeps(node.left.argumentExpression, node.right),
+        storesPool(node.left.argumentExpression, node.right),
   );
   const callers = store === undefined ? [] : code.callersOf(fn);
-  const isFixed =
+  const hasConstantKeys =
     fn.parameters.length > 0 && callers.length > 0 && callers.every((call) => call.arguments.every(isConstant));
-  return store !== undefined && !isFixed;
+  return store !== undefined && !hasConstantKeys;
 }
 
 function isConstant(node: ts.Node): boolean {

@@ -12,10 +12,10 @@ type Binding =
 
 const MAX_DEPTH = 6;
 
-const knownIn = oncePerPair((_project: Project, _file: string) => new Map<string, Declaration | null>());
+const cacheFor = oncePerPair((_project: Project, _file: string) => new Map<string, Declaration | null>());
 
 /** Resolves a top-level name to its variable or enum declaration, through imports and re-exports. `depth` counts the files followed. */
-export function topLevel(
+export function resolveTopLevel(
   { project }: Pick<Code, 'project'>,
   file: string,
   name: string,
@@ -24,7 +24,7 @@ export function topLevel(
   if (depth > MAX_DEPTH) return null;
   // An index file re-exports hundreds of files. Skip those whose text lacks the name, without parsing them or caching the miss.
   if (depth > 1 && !mayHideNames(project, file) && project.text(file)?.includes(name) !== true) return null;
-  return getOrMake(knownIn(project, file), `${depth} ${name}`, () => search(project, file, name, depth));
+  return getOrMake(cacheFor(project, file), `${depth} ${name}`, () => search(project, file, name, depth));
 }
 
 function search(project: Project, file: string, name: string, depth: number): Declaration | null {
@@ -34,7 +34,7 @@ function search(project: Project, file: string, name: string, depth: number): De
     if (binding.name === null ? depth === 0 : binding.name !== name) continue;
     if ('declaration' in binding) return binding.declaration;
     const target = project.resolve(binding.module, file);
-    const found = target === null ? null : topLevel({ project }, target, binding.exported ?? name, depth + 1);
+    const found = target === null ? null : resolveTopLevel({ project }, target, binding.exported ?? name, depth + 1);
     if (found !== null) return found;
   }
   return null;

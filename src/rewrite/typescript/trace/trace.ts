@@ -100,12 +100,12 @@ export interface ExternalStep extends Level {
 }
 
 /** A `throw` or an `await`, recorded for its position among the other steps. */
-export interface MarkStep extends Level {
+export interface ControlStep extends Level {
   readonly kind: 'throw' | 'await';
 }
 
 /** Something that the span does, in the order in which it runs. */
-export type Step = QueryStep | PublishStep | ExternalStep | MarkStep;
+export type Step = QueryStep | PublishStep | ExternalStep | ControlStep;
 
 export function isQuery(step: Step): step is QueryStep {
   return step.kind === 'query';
@@ -137,9 +137,9 @@ export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonl
 const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));
 const ancestorsInSpan = oncePerObject((_: readonly ts.Node[]) => new Map<ts.Node, readonly ts.Node[]>());
 
-function listAncestors(fn: ts.Node, node: ts.Node, tops: readonly ts.Node[]): readonly ts.Node[] {
+function listAncestors(fn: ts.Node, node: ts.Node, spanStatements: readonly ts.Node[]): readonly ts.Node[] {
   const ancestors: ts.Node[] = [];
-  for (let each = node; each !== fn && !tops.includes(each) && each.parent !== fn; each = each.parent)
+  for (let each = node; each !== fn && !spanStatements.includes(each) && each.parent !== fn; each = each.parent)
     ancestors.push(each.parent);
   return ancestors;
 }

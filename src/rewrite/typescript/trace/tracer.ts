@@ -5,10 +5,10 @@ import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } 
 import { findVariable } from '../../../editing/scope.js';
 import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
 import { findBridgeListeners } from './bridges.js';
-import { awaitedCallback, callbackKind, fillsOwnList } from './callbacks.js';
+import { awaitedCallback, callbackKind, fillsLocalList } from './callbacks.js';
 import { findClientPublish } from './client-publish.js';
 import { Code } from './code.js';
-import { collapse } from './collapse.js';
+import { collapseSteps } from './collapse.js';
 import { resolvesCallerPromise, isSetUp, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { findMissedEffect } from './missed-effects.js';
@@ -62,7 +62,7 @@ export class Tracer {
   /** Counts context-sensitive calls, whose steps depend on the call stack. */
   private contextual = 0;
   /** Cache of functions that produced no steps. */
-  private readonly inert = new Set<FunctionNode>();
+  private readonly withoutSteps = new Set<FunctionNode>();
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were skipped because their branch cannot run. Null if skipping is turned off. */
   private skipped: Level[] | null = [];
@@ -134,7 +134,7 @@ export class Tracer {
   private visitAction(node: ts.Node, frame: Frame): void {
     if (this.isBounded) checkActionCount((this.actions += 1), frame);
     if (this.skips(node, frame)) return;
-    if (isInvocation(node)) return this.visitStart(node, frame);
+    if (isInvocation(node)) return this.visitMaybeBackground(node, frame);
     if (isNewPromise(node)) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
       return;
@@ -154,7 +154,7 @@ export class Tracer {
   }
 
   /** Traces a call. If it starts background work, which runs outside the scope, replaces its steps with one and drops its refusals. */
-  private visitStart(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
+  private visitMaybeBackground(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
     const { reasons, questions } = this.verdict;
     const before = {
       steps: this.steps.length,
@@ -193,9 +193,10 @@ export class Tracer {
         'query-builder-outside',
         `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`,
       );
-    const isOwn = origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
+    const isFromThisFrame =
+      origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
     if (
-      !isOwn &&
+      !isFromThisFrame &&
       !followArgument(this.code, node, frame) &&
       (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand))
     )
@@ -254,16 +255,17 @@ export class Tracer {
     if (query !== null) this.steps.push({ ...query, frame });
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
-    const reported = callbackOfQuery(this.code, chain);
+    const queryCallback = callbackOfQuery(this.code, chain);
     // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced separately.
-    if (reported !== null && frame.chain === chain.node) return;
-    if (reported !== null && settlesPromise(reported, frame)) return this.visitSettling(reported, chain.node, frame);
+    if (queryCallback !== null && frame.chain === chain.node) return;
+    if (queryCallback !== null && settlesPromise(queryCallback, frame))
+      return this.visitSettling(queryCallback, chain.node, frame);
     for (const callback of isBatch
       ? given.flatMap((each) => this.callbacksOf(each, frame))
       : given.map(unwrap).filter(isCallback))
       this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
     // A project may add methods to its client that keep a callback for later.
-    const isHook = /commit|hook|^(?:on|add|after)/i.test(chain.links.at(-1)?.method ?? '') && reported === null;
+    const isHook = /commit|hook|^(?:on|add|after)/i.test(chain.links.at(-1)?.method ?? '') && queryCallback === null;
     if (isHook && !isBatch && ts.isCallExpression(chain.node) && this.steps.slice(before).some(isPublish))
       this.refuseCallback(chain.node);
     // MikroORM flushes at the end of a transaction's callback.
@@ -338,19 +340,19 @@ export class Tracer {
     const before = this.steps.length;
     const functions = refs.map(({ span }) => this.code.functionAt(span)).filter((fn) => fn !== null);
     const callees = calleesOf(this.code, node, frame, functions);
-    const isGiven = parameterOf(node.expression) !== null;
-    if (isGiven || callees.length < functions.length) this.contextual += 1;
+    const callsParameter = parameterOf(node.expression) !== null;
+    if (callsParameter || callees.length < functions.length) this.contextual += 1;
     for (const fn of callees) this.enter(fn, node, frame, 'call');
     this.collapse(before, node, frame);
   }
 
   private collapse(before: number, node: ts.CallExpression, frame: Frame): void {
-    for (const step of collapse(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
+    for (const step of collapseSteps(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
   }
 
   /** Traces the body of `fn` in a new frame. `site` is the call that runs it; `kind` says how, such as `then` or `for-each`. */
   private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind, argument?: ts.Expression): void {
-    if (fn.body === undefined || this.inert.has(fn)) return;
+    if (fn.body === undefined || this.withoutSteps.has(fn)) return;
     const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
     for (let each: Frame | null = parent; each !== null; each = each.parent) {
       // A wrapper that runs again with another callback is no recursion.
@@ -368,7 +370,7 @@ export class Tracer {
     if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
-    if (this.steps.length === before && this.contextual === contextual) this.inert.add(fn);
+    if (this.steps.length === before && this.contextual === contextual) this.withoutSteps.add(fn);
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const inner = this.steps.slice(before);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
@@ -438,7 +440,7 @@ export class Tracer {
       if (isAmbient || (hasWork && awaited === 'awaited')) return;
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
       // `tasks.push(() => save())`: the callback is traced where the list is run.
-      if (hasWork && this.code.isJoined && fillsOwnList(node, frame)) {
+      if (hasWork && this.code.isJoined && fillsLocalList(node, frame)) {
         this.listed.set(argument, node);
         this.contextual += 1;
         return void this.steps.splice(before);

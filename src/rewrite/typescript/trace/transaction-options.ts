@@ -10,31 +10,31 @@ import type { Frame } from './trace.js';
 export function hasTransactionOptions(
   code: Code,
   method: string,
-  given: readonly ts.Expression[],
+  args: readonly ts.Expression[],
   frame: Frame,
 ): boolean {
   const isDefaultLevel = (node: ts.Node): boolean =>
     code.isJoined &&
     code.context.service.database === 'postgresql' &&
     /^(?:isolationLevel:\s*)?[\w.'"]*read[ _]?committed['"]?$/i.test(node.getText());
-  return given.some((written, index) => {
+  return args.some((written, index) => {
     const argument = code.isJoined ? follow(code, { node: written, frame }).node : written;
     if (ts.isObjectLiteralExpression(argument))
       return argument.properties.some(
         (each) => !/^(?:timeout|maxWait)$/.test(each.name?.getText() ?? '') && !isDefaultLevel(each),
       );
     if (isFunctionNode(argument) || ts.isArrayLiteralExpression(argument) || isDefaultLevel(argument)) return false;
-    if (code.isJoined && (isOmitted(code, written, frame) || isWork(code, written, frame))) return false;
+    if (code.isJoined && (isOmitted(code, written, frame) || isTransactionCallback(code, written, frame))) return false;
     // Any other argument may be options, except the first one of Prisma's `$transaction(queries)`.
-    return index > 0 || !method.startsWith('$') || (given.length > 1 && !code.isJoined);
+    return index > 0 || !method.startsWith('$') || (args.length > 1 && !code.isJoined);
   });
 }
 
 /** True if the argument is the transaction's callback, or the parameter that holds it in another overload, as in `transaction(outer, work)`. */
-function isWork(code: Code, argument: ts.Expression, frame: Frame): boolean {
+function isTransactionCallback(code: Code, argument: ts.Expression, frame: Frame): boolean {
   if (functionsOf(code, argument, frame).length > 0) return true;
   const { site } = frame;
-  const hasOtherWork = site !== null && ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
+  const callerPassesFunction = site !== null && ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
   const parameter = parameterOf(argument)?.getText() ?? '';
-  return hasOtherWork && /=>|callback/i.test(parameter) && !/option|level|config/i.test(parameter);
+  return callerPassesFunction && /=>|callback/i.test(parameter) && !/option|level|config/i.test(parameter);
 }

@@ -12,7 +12,7 @@ import { fileOf } from './trace.js';
 export type KeyKind = 'unique' | 'natural' | 'generated' | 'unknown';
 
 /** Matches files that may define a table. Most of a service's files do not, and need not be parsed. */
-const DEFINES = /table|index|column|constraint|entity|\.(?:define|init)\(|^model /im;
+const MAY_DEFINE_TABLE = /table|index|column|constraint|entity|\.(?:define|init)\(|^model /im;
 
 /** Returns a lookup from a table's name to its keys, built once per service. The `null` argument is an unused cache key. */
 const findTables = oncePerService(({ context }, _: null) => {
@@ -23,7 +23,7 @@ const findTables = oncePerService(({ context }, _: null) => {
     .filter(
       (file) => file.endsWith('.prisma') || (/\.(?:sql|[cm]?[jt]s)$/.test(file) && isInFolder(file, service.root)),
     )
-    .filter((file) => !isInFolder(file, service.outbox) && DEFINES.test(workspace.read(file) ?? ''));
+    .filter((file) => !isInFolder(file, service.outbox) && MAY_DEFINE_TABLE.test(workspace.read(file) ?? ''));
   return tableKeysIn(context, files);
 });
 

@@ -21,7 +21,7 @@ export interface Use {
 const COMBINATORS = /^(?:(?:this\.)?Promise|Bluebird)\.(?:all|allSettled|resolve)$|\.\$transaction$/;
 /** Functions that wait for a promise and resolve to its value or its error. */
 const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchError)$/;
-const OBSERVERS = /^(?:lastValueFrom|firstValueFrom)$/;
+const OBSERVABLE_TO_PROMISE = /^(?:lastValueFrom|firstValueFrom)$/;
 
 /** Follows a promise outwards, through casts, continuations, `Promise.all` and one variable. */
 export const useOf = oncePerObject((start: ts.Node): Use => {
@@ -46,7 +46,8 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       if (callee === 'resolve') return use('returned', parent);
       const holder = callee.endsWith('.push') ? pushedInto(parent) : null;
       const catches = CATCHERS.test(callee) && parent.arguments[0] === node && ts.isAwaitExpression(parent.parent);
-      const next = holder ?? (catches || COMBINATORS.test(callee) || OBSERVERS.test(callee) ? parent : null);
+      const next =
+        holder ?? (catches || COMBINATORS.test(callee) || OBSERVABLE_TO_PROMISE.test(callee) ? parent : null);
       if (next === null) return use('value', node);
       if (catches || callee.endsWith('allSettled')) swallowers.push(parent);
       isStarted = true;
@@ -57,7 +58,9 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       return use('returned', node);
     else if (ts.isExpressionStatement(parent) || ts.isVoidExpression(parent)) return use('discarded', node);
     else {
-      const later = ts.isVariableDeclaration(parent) ? onlyReference(parent.name, parent) : gatheredNext(parent);
+      const later = ts.isVariableDeclaration(parent)
+        ? onlyReference(parent.name, parent)
+        : findFollowingPromiseAll(parent);
       if (later === null || !['awaited', 'returned'].includes(useOf(later).kind)) return use('value', node);
       node = later;
     }
@@ -65,7 +68,7 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
 });
 
 /** For `list = list.map(…)`, returns the `list` in a `Promise.all(list)` that the next statement awaits. */
-function gatheredNext(assignment: ts.Node): ts.Node | null {
+function findFollowingPromiseAll(assignment: ts.Node): ts.Node | null {
   const { parent: statement } = assignment;
   if (!ts.isBinaryExpression(assignment) || assignment.operatorToken.kind !== ts.SyntaxKind.EqualsToken) return null;
   const next = ts.isBlock(statement.parent)

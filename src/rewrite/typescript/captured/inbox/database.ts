@@ -10,7 +10,7 @@ import type { OrmRewriter } from '../../stacks/seams.js';
 import { findClientSource, importOf, NEST_CLASSES } from '../../trace/client-source.js';
 import type { Code } from '../../trace/code.js';
 import { follow, injectionsOf } from '../../trace/constants.js';
-import { isLoaded, sourcesOf } from '../../trace/sources.js';
+import { isLoadedAtRunTime, sourcesOf } from '../../trace/sources.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
 import { toPoolSteps } from './pool-roots.js';
@@ -184,7 +184,7 @@ function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly Clien
   const sources = sourcesOf(code);
   const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
   // Beside Nest's module, or in a file that nothing imports, an exported connection is the migration tool's.
-  const isUsed = (file: string): boolean => !isProvided && (file === fileOf(host) || isLoaded(code, file));
+  const isUsed = (file: string): boolean => !isProvided && (file === fileOf(host) || isLoadedAtRunTime(code, file));
   const exported = sources.flatMap(({ file, text }): readonly ClientSource[] => {
     const source = connection?.test(text) === true && isUsed(file) ? code.project.source(file) : null;
     return (source?.statements ?? ([] as readonly ts.Statement[])).flatMap((statement): readonly ClientSource[] => {

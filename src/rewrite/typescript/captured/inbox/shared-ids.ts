@@ -5,7 +5,7 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { copiedIdQuestion, eventIdQuestion } from '../../../engine/questions/subscribers.js';
-import { hasIdInBody, mayHaveIdOnlyBeside } from '../../rules/id-place.js';
+import { hasIdInBody, mayHaveIdOnlyInHeader } from '../../rules/id-place.js';
 import { handlerQuestionId } from '../../rules/plan-state.js';
 import type { Code } from '../../trace/code.js';
 import { describe } from '../../trace/trace.js';
@@ -43,7 +43,7 @@ function publishersOf({ context, project }: Code, { destination, bus }: Subscrib
         isRewritten: finding.stage !== 'legacy',
         keepsBody:
           !hasIdInBody(project, finding.publish) &&
-          (finding.stage === 'legacy' || mayHaveIdOnlyBeside(project, finding)),
+          (finding.stage === 'legacy' || mayHaveIdOnlyInHeader(project, finding)),
       })),
     ...otherPublishes(context.analysis.result)
       .filter((publish) => publish.reason === 'no-write' && reaches(publish))

@@ -11,7 +11,7 @@ import { callsOf, usesDatabase, type LocatedCall } from '../calls.js';
 import type { Subject } from '../judge.js';
 import { guardDecorated, injectMember, type Owner } from './injection.js';
 import { fieldsOf } from './members.js';
-import { topLevel } from '../../trace/top-level.js';
+import { resolveTopLevel } from '../../trace/top-level.js';
 
 /** A handler or subscriber, with the edits of its rewrite. */
 export interface EditedFunction extends Subject {
@@ -76,7 +76,7 @@ function ownerOf({ call, node }: LocatedCall): string | null {
 /** The constant of a module, its own or an imported one, that holds a data source. */
 function dataSourceOfModule(code: Code, { file, fn }: EditedFunction): string | undefined {
   return [...moduleNames(fn.getSourceFile())].find((name) => {
-    const declared = topLevel(code, file, name);
+    const declared = resolveTopLevel(code, file, name);
     const value = declared !== null && ts.isVariableDeclaration(declared) ? declared.initializer : undefined;
     const isHidden = (node: ts.Node): boolean =>
       enclosingFunction(findVariable(node, name) ?? fn.getSourceFile()) !== null;
