@@ -13,12 +13,19 @@ const SLOWEST = [
   'services/oracle-php',
   'services/faults',
   'services/release-stored',
+  // These start git some thousand times, which costs a worker more once it has grown.
+  'cli/pull-requests',
+  'cli/proofs',
   'codemods/codemods',
   'scan/fixtures',
   'pack/pack',
+  'scan/robustness',
   'oracle/oracle',
+  'oracle/shapes',
+  'database/schema-check',
   'scan/mutations',
   'wizard/no-terminal',
+  'templates/lint',
 ];
 
 /**

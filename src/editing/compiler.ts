@@ -30,7 +30,7 @@ export function programOf(texts: ReadonlyMap<string, string>, options: ts.Compil
     ...texts,
   ]);
   const readFile = (file: string): string | undefined => inMemory.get(path.resolve(file)) ?? ts.sys.readFile(file);
-  const settings = ts.createDocumentRegistry().getKeyForCompilationSettings(options);
+  const settings = ts.createDocumentRegistry().getKeyForCompilationSettings({ ...options, pathsBasePath: undefined });
   const host: ts.CompilerHost = {
     ...ts.createCompilerHost(options),
     readFile,

@@ -112,13 +112,21 @@ export function parseOnce(file: string, text: string): ts.SourceFile {
   return source;
 }
 
+/** One edit looks at the same few versions of a file many times. */
+const recentTrees: ts.SourceFile[] = [];
+const MOST_TREES = 16;
+
 export function parse(file: string, text: string): ts.SourceFile {
+  const known = recentTrees.find((tree) => tree.fileName === file && tree.text === text);
+  if (known !== undefined) return known;
   const kind = /\.[cm]?jsx?$/.test(file)
     ? ts.ScriptKind.JSX
     : file.endsWith('.tsx')
       ? ts.ScriptKind.TSX
       : ts.ScriptKind.TS;
-  return ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true, kind);
+  const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true, kind);
+  if (recentTrees.unshift(source) > MOST_TREES) recentTrees.pop();
+  return source;
 }
 
 /** A range with the rest of its lines, when nothing else is on them, and with a blank line that would be one too many. */

@@ -52,6 +52,7 @@ function compile(
   const host: ts.CompilerHost = {
     ...own.createCompilerHost(options),
     readFile,
+    jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
     fileExists: (file) => texts.has(path.resolve(file)) || own.sys.fileExists(file),
     directoryExists: (folder) =>
       own.sys.directoryExists(folder) ||

@@ -1,22 +1,15 @@
 import { mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { analyse } from '../../src/analysis/analyse.js';
-import { runCommandLine as main } from '../../src/cli/main.js';
 import type { RewriteVerdict } from '../../src/plan/checklist.js';
+import { typescriptFrontend } from '../../src/frontends/typescript/index.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, subscriberSource } from './project.js';
 
-vi.mock(import('../../src/analysis/analyse.js'), async (original) => {
-  const actual = await original();
-  return { ...actual, analyse: vi.fn(actual.analyse) };
-});
-
-// A mock would outlive this file in the shared worker.
-afterAll(() => {
-  vi.doUnmock('../../src/analysis/analyse.js');
-});
+/** Every analysis links the modules of its project. */
+const analyses = vi.spyOn(typescriptFrontend, 'linkModules');
+afterAll(() => analyses.mockRestore());
 
 const service = 'src/order.service.ts';
 const outboxTable =
@@ -30,11 +23,11 @@ function cachedProject(files: Readonly<Record<string, string | Buffer>> = {}): s
 
 /** Returns the report without its duration, and whether the project was analysed for it. */
 async function scan(cwd: string, ...args: string[]): Promise<{ report: string; isAnalysed: boolean }> {
-  vi.mocked(analyse).mockClear();
-  const { code, stdout, stderr } = await outboxify(['scan', '--format', 'markdown', ...args], { cwd, main });
+  analyses.mockClear();
+  const { code, stdout, stderr } = await outboxify(['scan', '--format', 'markdown', ...args], { cwd });
   return {
     report: `${code}\n${stderr}\n${stdout.replace(/[\d.]+ m?s\b/g, '')}`,
-    isAnalysed: vi.mocked(analyse).mock.calls.length > 0,
+    isAnalysed: analyses.mock.calls.length > 0,
   };
 }
 
@@ -112,10 +105,10 @@ test('the verdicts are cached until a file or an answer changes', async () => {
   );
   const cwd = cachedProject({ [service]: source });
   const verdict = async (...args: string[]) => {
-    vi.mocked(analyse).mockClear();
-    const { stdout } = await outboxify(['scan', '--format', 'json', ...args], { cwd, main });
+    analyses.mockClear();
+    const { stdout } = await outboxify(['scan', '--format', 'json', ...args], { cwd });
     const { findings } = JSON.parse(stdout) as { findings: [{ rewrite: RewriteVerdict }] };
-    return { ...findings[0].rewrite, isAnalysed: vi.mocked(analyse).mock.calls.length > 0 };
+    return { ...findings[0].rewrite, isAnalysed: analyses.mock.calls.length > 0 };
   };
   const first = await verdict();
   expect(first).toMatchObject({ possible: false, isAnalysed: true });

@@ -187,7 +187,7 @@ test("set-up warns if the project's compiler rejects the generated code", async 
   const cwd = temporaryProject({
     ...withBull,
     'tsconfig.json': JSON.stringify({
-      compilerOptions: { target: 'es2022', module: 'commonjs', types: ['node', 'odd'] },
+      compilerOptions: { target: 'es2022', lib: ['es2022'], module: 'commonjs', types: ['node', 'odd'] },
     }),
     'node_modules/@types/odd/index.d.ts': 'interface PromiseLike<T> { odd: true }\n',
   });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import pg from 'pg';
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
 import { checkDatabase, checkUrl } from '../../src/check/schema/check.js';
 import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
@@ -207,15 +207,34 @@ function readFixture(name: string): Fixture {
 }
 
 /** A schema of its own with both tables as generated, first on the search_path. */
-async function inSchema(schema: string, use: (connection: DatabaseConnection) => Promise<void>): Promise<void> {
-  await run(`CREATE SCHEMA ${schema}`);
-  await withConnection(urlWith(`${schema},public`), async (connection) => {
-    for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox' }))
-      await connection.execute(statement);
-    for (const statement of createStatements(inboxTable, { schema: null, name: 'inbox' }))
-      await connection.execute(statement);
-    await use(connection);
+/** A new connection reads the catalogs afresh, which takes longer than a case does. So the cases share one. */
+let shared: Promise<DatabaseConnection> | undefined;
+let closeShared = (): Promise<void> => Promise.resolve();
+afterAll(() => closeShared());
+
+function openShared(): Promise<DatabaseConnection> {
+  return new Promise((resolve, reject) => {
+    const closed = withConnection(
+      database.url,
+      (connection) =>
+        new Promise<void>((close) => {
+          closeShared = () => (close(), closed);
+          resolve(connection);
+        }),
+    ).catch(reject);
   });
+}
+
+async function inSchema(schema: string, use: (connection: DatabaseConnection) => Promise<void>): Promise<void> {
+  const connection = await (shared ??= openShared());
+  await connection.execute('DISCARD ALL');
+  await connection.execute(`CREATE SCHEMA ${schema}`);
+  await connection.execute(`SET search_path = ${schema}, public`);
+  for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox' }))
+    await connection.execute(statement);
+  for (const statement of createStatements(inboxTable, { schema: null, name: 'inbox' }))
+    await connection.execute(statement);
+  await use(connection);
 }
 
 function urlWith(searchPath: string): string {

@@ -190,7 +190,11 @@ describe('outboxify relay', () => {
       ...files,
       '.prettierrc': '{"semi": false, "singleQuote": true, "printWidth": 80}',
       'node_modules/prettier/package.json': '{"name":"prettier","type":"module","exports":"./index.js"}',
-      'node_modules/prettier/index.js': `export * from ${JSON.stringify(import.meta.resolve('prettier'))};`,
+      // The second command formats the same texts again.
+      'node_modules/prettier/index.js': `import * as prettier from ${JSON.stringify(import.meta.resolve('prettier'))};
+        export const { resolveConfig } = prettier;
+        const results = {};
+        export const format = (...args) => (results[JSON.stringify(args)] ??= prettier.format(...args));`,
     });
     await relay(cwd, { write: true });
     expect(readFileSync(path.join(cwd, 'src/outbox/relay/breaker.ts'), 'utf8')).not.toMatch(/;$/m);
