@@ -1,6 +1,6 @@
-import { keepingAnalyses, type KeptAnalyses } from '../src/analysis/recent.js';
+import { keepingAnalyses } from '../src/analysis/recent.js';
 
-const analyses: KeptAnalyses = new Map();
+const analyses = new Map();
 
 /**
  * Lets the commands of a test file share analyses, as the wizard's do: one is reused if every file that it has read is the same.

@@ -15,12 +15,10 @@ interface Kept {
   readonly analysis: Analysis;
 }
 
-export type KeptAnalyses = Map<State, Kept>;
-
-let kept: KeptAnalyses | null = null;
+let kept: Map<State, Kept> | null = null;
 
 /** Lets `analyseState` reuse analyses while `work` runs. */
-export async function keepingAnalyses<T>(work: () => Promise<T> | T, analyses: KeptAnalyses = new Map()): Promise<T> {
+export async function keepingAnalyses<T>(work: () => Promise<T> | T, analyses = new Map<State, Kept>()): Promise<T> {
   const outer = kept;
   kept ??= analyses;
   try {

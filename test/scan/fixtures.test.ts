@@ -10,6 +10,7 @@ import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { adapters } from '../../src/adapters/registry.js';
+import { isLong } from '../repetitions.js';
 import { differences, placeOf } from './expectations.js';
 import { unfollowable } from './witness.js';
 
@@ -54,13 +55,14 @@ const ids = (result: ScanResult): string[] => result.findings.map((finding) => f
 
 for (const adapter of foldersIn(root)) {
   describe(adapter, () => {
-    for (const name of foldersIn(path.join(root, adapter))) {
+    for (const [position, name] of foldersIn(path.join(root, adapter)).entries()) {
       describe(name, () => {
         const files = filesOf(path.join(root, adapter, name));
         const result = scan(files);
 
         it('finds what the comments say, and nothing else', () => {
           none(differences(files, result));
+          expect(new Set(ids(result)).size).toBe(result.findings.length);
         });
 
         if ('composer.json' in files)
@@ -75,15 +77,16 @@ for (const adapter of foldersIn(root)) {
           none(result.findings.flatMap((finding) => unfollowable(finding, files)));
         });
 
-        it('says the same under CRLF, in another order of files, and further down the page', () => {
-          const changed = scan(
-            mapSources(files, (text) => `\n\n${text}`.replace(/\n/g, '\r\n')),
-            // Symfony loads its configuration in the order of the file names, so that order stays.
-            'composer.json' in files ? {} : { files: () => Object.keys(files).sort().reverse() },
-          );
-          expect(identities(changed, 0)).toEqual(identities(result, 2));
-          expect(new Set(ids(result)).size).toBe(result.findings.length);
-        });
+        // Every third fixture of each adapter is scanned a second time; in the long tests, all are.
+        if (position % 3 === 0 || isLong())
+          it('says the same under CRLF, in another order of files, and further down the page', () => {
+            const changed = scan(
+              mapSources(files, (text) => `\n\n${text}`.replace(/\n/g, '\r\n')),
+              // Symfony loads its configuration in the order of the file names, so that order stays.
+              'composer.json' in files ? {} : { files: () => Object.keys(files).sort().reverse() },
+            );
+            expect(identities(changed, 0)).toEqual(identities(result, 2));
+          });
       });
     }
   });
