@@ -27,6 +27,13 @@ describe('the cache of a project', () => {
     expect(openCache(root, 'facts').get('mails')).toBeNull();
   });
 
+  test('gives the same run what it has just kept', () => {
+    const cache = openCache(cached().root, 'facts');
+    expect(cache.get('orders')?.toString()).toBe('placed');
+    cache.replace(new Map([['orders', Buffer.from('paid')]]));
+    expect(cache.get('orders')?.toString()).toBe('paid');
+  });
+
   test('leaves no other file behind', () => {
     const { file } = cached();
     expect(readdirSync(path.dirname(file))).toHaveLength(1);
