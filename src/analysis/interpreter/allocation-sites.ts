@@ -22,7 +22,7 @@ interface Site {
   /** The enclosing function; null at the top level of a module. */
   readonly home: FunctionFact | null;
   readonly args: readonly Expression[];
-  /** `file:offset`. A class reference has the same string as its `allocationSitesOf` if the instance was allocated here. */
+  /** `file:offset`. A class reference has the same string as its `madeAt` if the instance was allocated here. */
   readonly key: string;
 }
 
@@ -31,44 +31,44 @@ export function siteKey(file: string, { start }: Expression): string {
   return `${file}:${start}`;
 }
 
-/** At most this many sites are evaluated; more rarely add information. */
+/** At most this many sites are evaluated. Further ones rarely add information. */
 const MOST_SITES = 12;
 /** How many levels of callers an argument is traced through. */
-const DEEPEST = 4;
+const MAX_DEPTH = 4;
 
 /** How far the tracing of an argument has got. `depth` counts the levels of callers followed so far. */
 interface Tracing {
   readonly depth: number;
-  /** The subclass being resolved, if the expression is in one of its base classes. */
-  readonly heir: ClassRef | null;
+  /** The subclass whose instance is asked about, if the traced argument is in one of its base classes. */
+  readonly subclass: ClassRef | null;
 }
 
-/** Returns the union of the arguments for parameter `index` of the constructor of `ref`, for instances of `heir` (`ref` or a subclass). */
+/** Returns the union of the arguments for parameter `index` of the constructor of `ref`, for instances of `subclass` (which may be `ref` itself). */
 export function inferConstructorArgument(
   state: InterpreterState,
   ref: ClassRef,
   index: number,
-  heir: ClassRef = ref,
+  subclass: ClassRef = ref,
 ): Value {
   // Most precise first: the instance's own `new`, then the subclass's sites, then all sites of the class.
   const ownSites =
-    heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
-  if (ownSites.length > 0) return argumentsAt(state, ownSites, index, { depth: 0, heir: null });
-  const viaSubclass = argumentsAt(state, superCallSites(state, ref, heir), index, { depth: 0, heir });
+    subclass.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === subclass.madeAt);
+  if (ownSites.length > 0) return argumentsAt(state, ownSites, index, { depth: 0, subclass: null });
+  const viaSubclass = argumentsAt(state, superCallSites(state, ref, subclass), index, { depth: 0, subclass });
   return viaSubclass.kind === 'unknown'
-    ? argumentsAt(state, constructedAt(state.program, ref), index, { depth: 0, heir: null })
+    ? argumentsAt(state, constructedAt(state.program, ref), index, { depth: 0, subclass: null })
     : viaSubclass;
 }
 
-/** Returns the sites that pass arguments from `heir` to the base constructor: an intermediate `super('order.placed')`, or else `new Heir(…)`. */
-function superCallSites(state: InterpreterState, ref: ClassRef, heir: ClassRef): readonly Site[] {
-  const chain = chainOf(state, heir);
+/** Returns the sites that pass arguments from `subclass` to the base constructor: an intermediate `super('order.placed')`, or else `new Subclass(…)`. */
+function superCallSites(state: InterpreterState, ref: ClassRef, subclass: ClassRef): readonly Site[] {
+  const chain = chainOf(state, subclass);
   const at = chain.findIndex(({ file, id }) => file === ref.file && id === ref.id);
   const intermediate = chain
     .slice(0, Math.max(at, 0))
     .findLast((cls) => state.program.classFact(cls).constructorId !== null);
   if (intermediate !== undefined) return sitesIn(state.program).get(superOf(intermediate)) ?? [];
-  return at > 0 ? constructedAt(state.program, heir) : [];
+  return at > 0 ? constructedAt(state.program, subclass) : [];
 }
 
 /** True if some `new` omits this constructor argument, so that its default value applies. */
@@ -142,7 +142,7 @@ export function valueAt(
   file: string,
   home: FunctionFact | null,
   e: Expression,
-  asked: Tracing = { depth: 0, heir: null },
+  asked: Tracing = { depth: 0, subclass: null },
 ): Value {
   const key = `?${file}:${e.start}:${e.end}`;
   if (state.running.has(key)) return UNKNOWN;
@@ -210,7 +210,7 @@ function parameterOf(
   file: string,
   fact: FunctionFact,
   index: number,
-  { depth, heir }: Tracing,
+  { depth, subclass }: Tracing,
 ): Value {
   const parameter = fact.parameters[index];
   if (parameter === undefined) return UNKNOWN;
@@ -220,16 +220,16 @@ function parameterOf(
   if (given !== undefined) return given;
   if (fact.classId !== null)
     return state.program.classFact({ file, id: fact.classId }).constructorId === fact.id
-      ? constructorParameter(state, { file, id: fact.classId }, index, heir ?? undefined)
+      ? constructorParameter(state, { file, id: fact.classId }, index, subclass ?? undefined)
       : typeValue(state, file, parameter.type);
   const declared = typeValue(state, file, parameter.type);
-  return declared.kind !== 'unknown' || depth >= DEEPEST
+  return declared.kind !== 'unknown' || depth >= MAX_DEPTH
     ? declared
     : argumentsAt(
         state,
         (sitesIn(state.program).get(`function:${functionKey(file, fact.id)}`) ?? []).slice(0, MOST_SITES),
         index,
-        { depth: depth + 1, heir: null },
+        { depth: depth + 1, subclass: null },
       );
 }
 
@@ -279,14 +279,14 @@ function namesInto(state: InterpreterState, file: string, names: Set<string>): (
 
 const sitesIn = oncePerObject(indexSites);
 
-/** Indexes all calls and `new` expressions by callee. A `super(…)` call is listed under the base class and under `superOf` its own class. */
+/** Indexes all calls and `new` expressions by callee. A `super(…)` call is listed twice: under the base class, and under `superOf(cls)` for the class that makes it. */
 function indexSites(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
   const note =
     (facts: FileFacts, home: FunctionFact | null) =>
     (e: Expression): void => {
       if (e.kind !== 'new' && e.kind !== 'call') return;
-      const called = calledBy(program, facts.file, home, e);
+      const called = indexEntryOf(program, facts.file, home, e);
       if (called === null) return;
       const superKeys =
         e.callee.kind === 'super' && home?.classId != null ? [superOf({ file: facts.file, id: home.classId })] : [];
@@ -311,7 +311,7 @@ function superOf(cls: ClassRef): string {
 }
 
 /** Returns the index key and arguments of a call or `new`, or null if the callee cannot be resolved by name. */
-function calledBy(
+function indexEntryOf(
   program: Program,
   file: string,
   home: FunctionFact | null,

@@ -6,7 +6,7 @@ import { spanKey, spanOf } from '../symbols/keys.js';
 import { runInPlace } from './callbacks.js';
 import type { Call } from './calls.js';
 import { definitionOf } from './definitions.js';
-import { pushAwaited } from './push-calls.js';
+import { pushWithAwaitState } from './push-calls.js';
 import { awaitedValue } from './queries.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
@@ -67,12 +67,17 @@ export function runChain(
   const waited = [...settledBy(frame, call.receiver), ...first.nodes];
   if (call.method === 'finally') {
     if (waited.length + fulfilled.length > 0)
-      pushAwaited(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
+      pushWithAwaitState(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
     return resolved;
   }
   const hasHandler = onFailed !== undefined && onFailed.kind !== 'undefined';
   if (waited.length + fulfilled.length + rejected.length > 0)
-    pushAwaited(frame, call.fact, { kind: 'chain', first: waited, fulfilled, rejected: hasHandler ? rejected : null });
+    pushWithAwaitState(frame, call.fact, {
+      kind: 'chain',
+      first: waited,
+      fulfilled,
+      rejected: hasHandler ? rejected : null,
+    });
   return call.method === 'then' || call.method === 'spread' ? union(value, recovered) : resolved;
 }
 

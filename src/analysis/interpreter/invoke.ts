@@ -15,7 +15,7 @@ import { resultFromTypeArgument, resultFromKey } from './generics.js';
 import { callModel } from './model.js';
 import { optionsOf } from './options.js';
 import { untilResolved } from './promises.js';
-import { hasNoEffects, pushCall, pushChange, pushEffectFreeCall, soleChangeIn } from './push-calls.js';
+import { hasNoEffects, pushCall, pushChange, pushEffectFreeCall, changeOfSetter } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
@@ -92,7 +92,7 @@ export function invoke(
     isPromisified || uncalledCallback !== null ? untilResolved(summary.nodes) : summary.nodes,
   );
   // No call node is needed for a callee that has no effects, or only changes entities in memory.
-  const change = soleChangeIn(body);
+  const change = changeOfSetter(body);
   if (hasNoEffects(body)) pushEffectFreeCall(frame, body, fact.isAsync && awaited);
   else if (change !== null) pushChange(frame, call.fact, { body, change });
   else {

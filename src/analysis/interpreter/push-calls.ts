@@ -20,14 +20,14 @@ import type { Frame, InterpreterState } from './state.js';
 /** The node for "something may throw here". */
 const RISK: Node = { kind: 'risk' };
 
-/** Adds a call of a project function to the frame. Only a callee that writes is marked if it is not awaited. */
+/** Adds a call of a project function to the frame. A call that writes and is not awaited is wrapped in an `unawaited` node. */
 export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
   if (hasNoEffects(node.body)) pushEffectFreeCall(frame, node.body, isAsync && fact.awaited);
-  else if (hasKind(kindsOfCall(node.body), 'write')) pushAwaited(frame, fact, node);
+  else if (hasKind(kindsOfCall(node.body), 'write')) pushWithAwaitState(frame, fact, node);
   else frame.nodes.push(node);
 }
 
-/** True if a callee has no effects and may return, as most do. */
+/** True if a callee has no effects and does not always throw. */
 export function hasNoEffects(body: readonly Node[]): boolean {
   const last = body.at(-1);
   return kindsOfCall(body) === NO_KINDS && !(last?.kind === 'exit' && last.by === 'throw');
@@ -39,7 +39,7 @@ export function pushEffectFreeCall(frame: Frame, body: readonly Node[], isWaited
 }
 
 /** Returns the first change of a body that only changes entities in memory, as a setter does. Null if it does more. */
-export function soleChangeIn(body: readonly Node[]): StagedEffect | null {
+export function changeOfSetter(body: readonly Node[]): StagedEffect | null {
   const last = body.at(-1);
   if (kindsOfCall(body) !== STAGED_ONLY || (last?.kind === 'exit' && last.by === 'throw')) return null;
   const first = firstStaged(body);
@@ -58,7 +58,7 @@ export const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect 
   return null;
 });
 
-/** Adds a call that only changes an entity as that change, located at the call. Most calls are setters, and path walks need not enter them. */
+/** For a setter call such as `order.setPaid()`, adds the entity's change itself, located at the call. The search for paths then need not enter it. */
 export function pushChange(
   frame: Frame,
   fact: CallFact,
@@ -85,7 +85,7 @@ export function onlyReturns(nodes: readonly Node[]): boolean {
   );
 }
 
-/** Methods that settle a consumed message. If one fails, the message is redelivered and its handler publishes again. */
+/** Methods that settle a consumed message. They count as no risk: if one fails, the message is redelivered and its handler publishes again. */
 const SETTLING = new Set([
   'ack',
   'nack',
@@ -115,12 +115,12 @@ export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }
 }
 
 /** Adds a call's effects, wrapped in an `unawaited` node unless the call is awaited at once. */
-export function pushAwaited(frame: Frame, fact: CallFact, node: Node): void {
+export function pushWithAwaitState(frame: Frame, fact: CallFact, node: Node): void {
   const until = fact.kept === null ? null : spanKey(spanOf(frame.file, fact.kept)); // `const saving = save(); … await saving`
   frame.nodes.push(fact.awaited && until === null ? node : { kind: 'unawaited', body: [node], until });
 }
 
-/** Unwraps a node that `pushAwaited` added. */
+/** Unwraps a node that `pushWithAwaitState` added. */
 export function awaitedNode(node: Node): Node | undefined {
   return node.kind === 'unawaited' ? node.body[0] : node;
 }

@@ -14,7 +14,7 @@ import {
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import { OUTBOX_RELAY, OUTBOX_WAKE_UP, STATUS_COLUMN } from '../heuristics/outboxes.js';
 import { eventIn, findRelayMark, isWakeUpSignal, isSentToRelay, type RelayMark } from '../models/bus/relays.js';
-import { asAnswered, classifyByReplyUse } from '../models/bus/replies.js';
+import { asRequest, classifyByReplyUse } from '../models/bus/replies.js';
 import { classifyRetry } from '../models/bus/retries.js';
 import type { Around } from './around.js';
 import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
@@ -389,7 +389,7 @@ class Walker {
       classifyByReplyUse(published, context.stack, this.around.disabledHeuristics),
       context.stack,
     );
-    const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
+    const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asRequest(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const captured = capturedBy(effect, context);
     const transaction = captured === null ? null : outermostTransaction(state);

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../editing/ast.js';
 import type { Code } from '../../rewrite/typescript/trace/code.js';
-import { calledBy, endsOf } from '../../rewrite/typescript/trace/origins.js';
+import { calleeFunctions, endsOf } from '../../rewrite/typescript/trace/origins.js';
 import { choosePool } from '../../rewrite/typescript/trace/pool-choice.js';
 import type { PoolInstance } from '../../rewrite/typescript/trace/pool-instances.js';
 import {
@@ -95,7 +95,8 @@ function toPromiseSite(node: ts.Expression): Site | null {
 /** Of a factory that also makes other pools, only one call is joined. It has to return the pool itself. */
 function toFactorySite(code: Code, { maker, at }: PoolInstance): Site | null {
   const factory = enclosingFunction(maker);
-  if (factory?.body === undefined || !ts.isCallExpression(at) || !calledBy(code, at).includes(factory)) return null;
+  if (factory?.body === undefined || !ts.isCallExpression(at) || !calleeFunctions(code, at).includes(factory))
+    return null;
   const isPool = (node: ts.Node | undefined): boolean =>
     node !== undefined &&
     endsOf(code, node).some((end) => end === maker || end.getText().startsWith(`${maker.getText()}.$extends(`));

@@ -25,7 +25,7 @@ import { emitterOf } from './emitters.js';
 import { jobTransaction } from './jobs.js';
 import { mayRecordEvents, takeRecordedEvents } from './recorded-events.js';
 import { noteRelayed } from './relays.js';
-import { isAnswered, isReadOnlyRequest, promisesAnswer } from './replies.js';
+import { usesOutcome, isReadOnlyRequest, returnsReplyPromise } from './replies.js';
 import { isNamedRetry, isReceivedBody, isRenamed } from './retries.js';
 import { hasFixedSettings } from './schedules.js';
 
@@ -129,10 +129,10 @@ export function pushPublish(
       (expectsReply && (!isReplyIgnored || isUnsent)) ||
       goesToReplyAddress(frame, matcher, call) ||
       hasReplyAddress ||
-      isAnswered(state, frame, matcher, call),
+      usesOutcome(state, frame, matcher, call),
     isCommand: expectsReply && isReplyIgnored && !isUnsent,
     ...(expectsReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),
-    ...(hasReplyAddress && promisesAnswer(state, frame, call) ? { givesReply: true } : {}),
+    ...(hasReplyAddress && returnsReplyPromise(state, frame, call) ? { givesReply: true } : {}),
     ...(isUnsent ? { isUnsent } : {}),
     ...(matcher.isFleeting === true ? { isFleeting: true } : {}),
     ...(isScheduled ? { isSchedule: true } : {}),

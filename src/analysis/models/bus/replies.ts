@@ -20,7 +20,7 @@ const readOnly = new WeakMap<PublishEffect, PublishEffect>();
 const commands = new WeakMap<PublishEffect, PublishEffect>();
 const unsent = new WeakMap<PublishEffect, PublishEffect>();
 
-/** Reclassifies a request for one call stack: if callers discard the reply that a helper returns, it is a command or is never sent. */
+/** Reclassifies a request whose reply the callers on this stack discard: it is a command, unless it only reads or is never sent. */
 export function classifyByReplyUse(
   effect: PublishEffect,
   stack: readonly CallNode[],
@@ -40,11 +40,11 @@ export function classifyByReplyUse(
 const answered = new WeakMap<PublishEffect, PublishEffect>();
 
 /** Reclassifies a command as a request. Used where its failure changes what the code does, so its reply matters. */
-export function asAnswered(effect: PublishEffect): PublishEffect {
+export function asRequest(effect: PublishEffect): PublishEffect {
   return effect.isCommand ? memoizedCopy(answered, effect, { isRequest: true, isCommand: false }) : effect;
 }
 
-/** Returns a memoized copy of the effect with the change applied, since walks visit an effect many times. */
+/** Returns a memoized copy of the effect with the change applied, since the search for paths visits an effect many times. */
 function memoizedCopy(
   changed: WeakMap<PublishEffect, PublishEffect>,
   effect: PublishEffect,
@@ -56,7 +56,7 @@ function memoizedCopy(
 }
 
 /** Whether the enclosing function uses the call's outcome, through a method that the adapter lists in `answeredBy`: `job.waitUntilFinished()`. */
-export function isAnswered(
+export function usesOutcome(
   { program }: InterpreterState,
   { file }: Frame,
   { answeredBy }: PublishMatcher,
@@ -81,8 +81,8 @@ export function isAnswered(
   );
 }
 
-/** Whether an enclosing function returns a promise that is resolved with a value: `return new Promise((resolve) => waiting.set(id, resolve))`. */
-export function promisesAnswer({ program }: InterpreterState, { file }: Frame, { fact }: Call): boolean {
+/** Whether an enclosing function returns a promise of the reply, which its callers may use or discard: `return new Promise((resolve) => waiting.set(id, resolve))`. */
+export function returnsReplyPromise({ program }: InterpreterState, { file }: Frame, { fact }: Call): boolean {
   const { functions } = program.facts(file);
   const isWithin = (inner: Range, outer: Range): boolean => inner.start >= outer.start && inner.end <= outer.end;
   const usesWithin = (range: Range, name: string): number => {

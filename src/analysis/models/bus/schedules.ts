@@ -34,7 +34,7 @@ interface Context {
   readonly frame: Frame;
 }
 
-/** Whether an expression is built only from literals, non-local names, and unchanged locals whose definitions are fixed. */
+/** Whether an expression is built only from literals, non-local names, unchanged locals whose definitions are fixed, and parameters that are constant strings. */
 function isFixed(context: Context, e: Expression, depth: number): boolean {
   const { scope } = context.frame;
   const root = rootOf(e);

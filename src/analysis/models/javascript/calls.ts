@@ -44,7 +44,7 @@ import { timerArguments, isInterval, hasReceiver, isTimer, promiseValue } from '
 import { readAt, roundsOver, rowsOf } from '../../interpreter/loops.js';
 import { assignHandles, fieldsAmong } from '../../interpreter/own-handles.js';
 import { resolveLater } from '../../interpreter/promises.js';
-import { pushAwaited, pushRisk } from '../../interpreter/push-calls.js';
+import { pushWithAwaitState, pushRisk } from '../../interpreter/push-calls.js';
 import { closesResponse, END_EVENTS } from '../../interpreter/registrations.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
@@ -110,7 +110,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   const [write] = guessed;
   if (write?.kind === 'write' && hasTrailingCallback(call)) {
     // The callback runs after the write completes.
-    pushAwaited(frame, call.fact, {
+    pushWithAwaitState(frame, call.fact, {
       kind: 'chain',
       first: guessed,
       fulfilled: collect(frame, () => runCallbacks(state, frame, call, [failureOf(write)])),

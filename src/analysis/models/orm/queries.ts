@@ -1,7 +1,7 @@
 import type { ExternalValue, Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { yieldValue } from '../../interpreter/members.js';
-import { pushAwaited } from '../../interpreter/push-calls.js';
+import { pushWithAwaitState } from '../../interpreter/push-calls.js';
 import { isQuery, type WrittenQuery } from '../../interpreter/queries.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import {
@@ -41,7 +41,7 @@ export function continueQuery(state: InterpreterState, frame: Frame, query: Writ
       isInsert: !changesRow(query.write),
       event: query.write.event && { ...query.write.event, ...here, publisher: frame.home },
     };
-    pushAwaited(frame, call.fact, write);
+    pushWithAwaitState(frame, call.fact, write);
     return {
       kind: 'written',
       write: runsNow && !write.awaited ? markWriteSynchronous(frame, write) : write,

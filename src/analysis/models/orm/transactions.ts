@@ -15,7 +15,7 @@ import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
-import { pushAwaited } from '../../interpreter/push-calls.js';
+import { pushWithAwaitState } from '../../interpreter/push-calls.js';
 import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { joinedTransaction } from '../../interpreter/transaction-handles.js';
@@ -108,7 +108,7 @@ export function callTransaction(
   if (outer !== null)
     frame.nodes.push(...body); // a savepoint commits nothing by itself
   else if (matcher.style === 'callback')
-    pushAwaited(frame, call.fact, {
+    pushWithAwaitState(frame, call.fact, {
       kind: 'scope',
       transaction,
       ambient: isBatch || isAmbient(state, matcher) ? 'all' : 'no',
@@ -120,7 +120,7 @@ export function callTransaction(
       { kind: 'scope', transaction, ambient: matcher.joins, body, line: call.fact.line },
       call.args,
     ))
-      pushAwaited(frame, call.fact, node);
+      pushWithAwaitState(frame, call.fact, node);
   return isBatch ? (call.args[0] ?? UNKNOWN) : value;
 }
 
@@ -158,7 +158,7 @@ function runInSession(
   const body = collect(frame, () => {
     value = run();
   });
-  pushAwaited(frame, call.fact, {
+  pushWithAwaitState(frame, call.fact, {
     kind: 'scope',
     transaction,
     ambient: 'no',

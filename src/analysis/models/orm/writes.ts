@@ -17,7 +17,7 @@ import { allTexts, argument, textOf } from '../../interpreter/arguments.js';
 import { runCallbacks } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
 import { handleParameterOf } from '../../interpreter/handle-parameters.js';
-import { pushAwaited } from '../../interpreter/push-calls.js';
+import { pushWithAwaitState } from '../../interpreter/push-calls.js';
 import { awaitedValue } from '../../interpreter/queries.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
@@ -130,7 +130,7 @@ export function pushWrite(
   const callbackEffects = collect(frame, () =>
     runCompletionCallback(state, frame, carried, call, written, failureOf(write)),
   );
-  pushAwaited(
+  pushWithAwaitState(
     frame,
     call.fact,
     callbackEffects.length === 0

@@ -79,7 +79,7 @@ export function notePropertyChange(state: InterpreterState, frame: Frame, fact: 
 }
 
 /** Adds a staged change at the start of an entity's method that modifies its properties, as in `$this->status = 'paid'`. */
-export function noteThisChange(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
+export function noteChangeToSelf(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
   const change = fact.classId === null || fact.name === '__construct' ? null : firstChangeIn(fact);
   const entity = change === null ? null : entityNameOf(state, frame.self);
   if (change !== null && entity !== null)

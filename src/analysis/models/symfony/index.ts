@@ -8,7 +8,7 @@ import { noteComputedCall } from './computed-calls.js';
 import { injectArguments, serviceValue } from './container.js';
 import { dispatchesOf } from './dispatches.js';
 import { toDoubt } from './effects.js';
-import { noteThisChange, notePropertyChange } from './entities.js';
+import { noteChangeToSelf, notePropertyChange } from './entities.js';
 import { entryOf, runsAtEnd } from './entries.js';
 import { constructEnvelope, wrap } from './envelopes.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
@@ -50,7 +50,7 @@ export function symfonyModel(project: SymfonyProject): Model {
       notePassedClasses(state, frame, call);
       return null;
     },
-    finish: noteThisChange,
+    finish: noteChangeToSelf,
     member: (_state, _frame, object, name) =>
       name.startsWith('$') || libraryTypeOf(object.module) === null ? null : { kind: 'method', object, name },
     unknownMember: (_state, _frame, object, name) => (name.startsWith('$') ? inheritedProperty(object, name) : null),

@@ -7,7 +7,7 @@ import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js
 import type { Code } from '../trace/code.js';
 import { injectionsOf, toPattern } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
-import { bare, calledBy, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
+import { bare, calleeFunctions, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { constructionsOf, runsPerElement } from '../trace/pools.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
@@ -167,7 +167,9 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
     // A function without arguments that only returns options stands for those. The analysis resolves no call in a decorator.
     const results =
       ts.isCallExpression(node) && all.length === 0
-        ? [...new Set([...calledBy(code, node), ...endsOf(code, callee)])].filter(isFunctionNode).flatMap(resultsOf)
+        ? [...new Set([...calleeFunctions(code, node), ...endsOf(code, callee)])]
+            .filter(isFunctionNode)
+            .flatMap(resultsOf)
         : [];
     if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
       return ofAll(results);

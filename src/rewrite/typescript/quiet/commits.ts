@@ -6,7 +6,7 @@ import { isUndoneWith } from '../rules/query-rules.js';
 import { wouldTie } from '../rules/shared-transaction.js';
 import { flowOf } from '../trace/flow.js';
 import { useOf } from '../trace/uses.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { rowChangeOf } from '../trace/row-changes.js';
 import { indexOf, stepsUnder } from '../trace/step-index.js';
 import {
@@ -220,7 +220,7 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
   return (
     isIdempotent ||
     !runsWith(step, send.step) ||
-    calledBy(code, step.node).some((fn) => findIn(fn, checks) !== undefined)
+    calleeFunctions(code, step.node).some((fn) => findIn(fn, checks) !== undefined)
   );
 }
 

@@ -17,7 +17,7 @@ import { Verdict } from '../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { isCallOnLocalValue, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { rowChangeOf } from '../trace/row-changes.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
@@ -181,7 +181,11 @@ function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): re
 }
 
 function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
-  const functions = isFunctionNode(node) ? [node] : ts.isBlock(node) ? [] : calledBy(code, node).filter(isFunctionNode);
+  const functions = isFunctionNode(node)
+    ? [node]
+    : ts.isBlock(node)
+      ? []
+      : calleeFunctions(code, node).filter(isFunctionNode);
   const roots = ts.isBlock(node)
     ? [{ fn: frame.fn, body: node }]
     : functions.map((fn) => ({ fn, body: fn.body ?? fn }));

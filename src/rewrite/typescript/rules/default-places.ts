@@ -11,7 +11,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
 import { usesCache } from '../trace/lookups.js';
 import { losesNarrowing } from '../trace/narrowing.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { effectOfCall, effectsOf, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { indexOf } from '../trace/step-index.js';
 import {
@@ -206,7 +206,7 @@ function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]):
     !externals.all.some(({ node: own, parts = [own] }) => parts.some((part) => part === node));
   const reaches = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    (readsAtOnce(node) || calledBy(code, node).some((fn) => findIn(fn, readsAtOnce) !== undefined));
+    (readsAtOnce(node) || calleeFunctions(code, node).some((fn) => findIn(fn, readsAtOnce) !== undefined));
   return later.some(feedsSpan) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
 }
 
@@ -249,7 +249,7 @@ function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
     const name = isFunctionNode(fn) ? fn.parameters[at]?.name.getText() : undefined;
     return name !== undefined && findIn(fn, (each) => changesObject(each, name)) !== undefined;
   };
-  return node.arguments.find((_, at) => calledBy(code, node).some((fn) => changes(fn, at))) ?? null;
+  return node.arguments.find((_, at) => calleeFunctions(code, node).some((fn) => changes(fn, at))) ?? null;
 }
 
 function changesObject(node: ts.Node, name: string): boolean {
@@ -281,7 +281,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
         frame.site !== null &&
         ts.isCallExpression(frame.site) &&
         /^run(?:With)?$/.test(methodOf(frame.site)) &&
-        calledBy(code, frame.site).length === 0
+        calleeFunctions(code, frame.site).length === 0
       )
         return true;
       const outerLocals = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
@@ -303,7 +303,7 @@ export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level)
 /** True if a call may synchronously mutate something that the span uses later. Only a call of unknown code with no such sign gives false. */
 function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   const { node, frame } = step;
-  if (!ts.isCallExpression(node) || calledBy(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
+  if (!ts.isCallExpression(node) || calleeFunctions(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
     return true;
   const receiver = node.expression.getText().replace(/\??\.\w+$/, '');
   const objects = [node.expression, ...node.arguments]

@@ -4,7 +4,7 @@ import { enclosingFunction, findIn, isAssignment, isInside, isStatementList } fr
 import { findVariable } from '../../../editing/scope.js';
 import type { Decision } from '../../engine/verdict.js';
 import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
 import { seesOtherValues } from './default-places.js';
@@ -55,7 +55,7 @@ function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonl
     for (const node of actionsBelow(root)) {
       if (node.pos >= from && !seen.has(node)) {
         if (code.generatedName(node) === 'afterCommit') continue;
-        const functions = calledBy(code, node);
+        const functions = calleeFunctions(code, node);
         if (
           functions.length === 0 &&
           clearedObjectOf(node) !== null &&
@@ -86,7 +86,7 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
   const mentions = (node: ts.Node): boolean => node.getText() === cacheName && !isInside(node, statement);
   const usesSameCache = (node: ts.Node): boolean =>
     mentions(node) ||
-    (!calls.includes(node) && calledBy(state.code, node).some((each) => findIn(each, mentions) !== undefined));
+    (!calls.includes(node) && calleeFunctions(state.code, node).some((each) => findIn(each, mentions) !== undefined));
   const isOtherWork = (node: ts.Node): boolean =>
     ts.isAwaitExpression(node) ||
     ts.findAncestor(node, ts.isCatchClause) !== undefined ||

@@ -4,7 +4,7 @@ import { callsIn, enclosingFunction } from '../../../editing/ast.js';
 import { cannotFollow } from '../trace/branches.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { methodOf } from '../trace/external-calls.js';
-import { calledBy, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
+import { calleeFunctions, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
 import { describe, type Frame } from '../trace/trace.js';
 
 /** Methods of BullMQ jobs that depend on child jobs. The names are distinctive enough without the receiver's type. */
@@ -112,7 +112,7 @@ const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly t
   const calls = new Set([start]);
   const seen = new Set<ts.Node>();
   for (let depth = 0; depth < MAX_DEPTH; depth += 1)
-    for (const fn of [...calls].flatMap((call) => calledBy(code, call))) {
+    for (const fn of [...calls].flatMap((call) => calleeFunctions(code, call))) {
       for (const call of seen.has(fn) ? [] : callsIn(fn)) calls.add(call);
       seen.add(fn);
     }

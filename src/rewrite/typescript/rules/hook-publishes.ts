@@ -6,7 +6,7 @@ import { assignedNames, referencedNames } from '../../../editing/scope.js';
 import { questionId } from '../../engine/verdict.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
 import { modeOf } from './deferral.js';
@@ -24,7 +24,7 @@ const TRANSACTION_NAMES =
 export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: readonly ts.Node[]): boolean {
   const { code, verdict, edits } = state;
   const calls = publishingCalls(state, hook).filter((call) => {
-    const callees = calledBy(code, call);
+    const callees = calleeFunctions(code, call);
     const isHook = callees.length > 0 && callees.every((fn) => hooks.includes(fn));
     return methodOf(call) !== 'afterCommit' && !isHook;
   });
@@ -72,7 +72,7 @@ export function canDeferInHook({ code }: PlanState, hook: FunctionNode, call: ts
   if ((end !== 'discarded' && end !== 'returned') || hasAwait || isChanged || usesContinuation) return false;
   // The hook already defers this same call when it runs in a caller's transaction.
   if (hook.getText().includes(`.afterCommit(${call.expression.getText()})`)) return true;
-  const callees = calledBy(code, call);
+  const callees = calleeFunctions(code, call);
   const closures = callees.filter((fn) => isWithin(rangeOf(fn), rangeOf(hook)));
   const effects = code.resolved(call)?.effects;
   const queries = effects?.read === true || effects?.write === true;

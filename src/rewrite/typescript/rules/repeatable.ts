@@ -5,7 +5,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import type { Code } from '../trace/code.js';
 import { isModel } from '../trace/models.js';
-import { calledBy } from '../trace/origins.js';
+import { calleeFunctions } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { isPublish, isQuery, levelsOf, type QueryStep } from '../trace/trace.js';
 import { findHooks } from './hooks.js';
@@ -61,7 +61,7 @@ export function isRepeatable(state: PlanState): boolean {
       if (!ts.isCallExpression(node) || harmless.has(node) || isLogging(node) || findChain(code, node) !== null)
         return false;
       if (code.generatedName(node) !== null) return false;
-      const functions = calledBy(code, node);
+      const functions = calleeFunctions(code, node);
       if (functions.length > 0) return depth >= MAX_DEPTH || functions.some((fn) => hasEffect([fn], depth + 1));
       const callee = code.resolved(node)?.callee;
       if (callee?.kind === 'external')

@@ -46,7 +46,7 @@ export function returnsPromise(code: Code, exit: Exit): boolean {
   return ts.isReturnStatement(exit) && exit.expression !== undefined && mayBePromise(code, exit.expression, []);
 }
 
-/** Guesses whether a value is a promise. `helpers` are the callees followed so far; inside one, a value of unknown origin counts. */
+/** Guesses whether a value is a promise. `helpers` are the callees followed so far; inside one, a value of unknown origin counts as a promise. */
 function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly ts.Node[]): boolean {
   const node = unwrap(expression);
   const test = (inner: ts.Expression): boolean => mayBePromise(code, inner, helpers);

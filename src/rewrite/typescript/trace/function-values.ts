@@ -6,7 +6,7 @@ import { assignedNames, findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { follow } from './constants.js';
 import { methodOf } from './external-calls.js';
-import { calledBy, endsOf } from './origins.js';
+import { calleeFunctions, endsOf } from './origins.js';
 import { fileOf, type Frame } from './trace.js';
 
 /** Returns the functions behind a literal, a name, a parameter or `method.bind(this)`. */
@@ -72,7 +72,7 @@ function isSkipped(code: Code, call: ts.CallExpression, frame: Frame): boolean {
 /** Whether a call runs callbacks that other code has registered before. */
 export function callsListeners(code: Code, call: ts.CallExpression, frame: Frame): boolean {
   const isRegistered = (fn: ts.Node): boolean => isFunctionNode(fn) && !mayBePassedOnStack(fn, frame);
-  return calledBy(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
+  return calleeFunctions(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
 }
 
 /** True if the callee comes from a caller's argument. Any other, such as an element of a listener list, may be any function ever stored there. */

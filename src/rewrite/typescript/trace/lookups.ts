@@ -6,7 +6,7 @@ import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { findExits } from './exits.js';
 import { methodOf } from './external-calls.js';
-import { calledBy } from './origins.js';
+import { calleeFunctions } from './origins.js';
 import { findChain } from './queries.js';
 import { indexOf } from './step-index.js';
 import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type Step } from './trace.js';
@@ -54,7 +54,7 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
   const receivers = callsOf(step)
     .flatMap((each) => receiverOf(each) ?? [])
     .filter((each) => each !== 'this');
-  const functions = calledBy(code, call);
+  const functions = calleeFunctions(code, call);
   return (functions.length === 0 ? [call] : functions.flatMap(callsIn)).some(
     (each) =>
       READ.test(wordsOf(each)) &&

@@ -6,7 +6,7 @@ import { followFurther } from './alternatives.js';
 import { argumentFor, classNamed, lineageOf, membersOf, subclassesOf } from './client-tokens.js';
 import type { Code } from './code.js';
 import type { Bound } from './constants.js';
-import { bare, calledBy, endsOf, valuesOf } from './origins.js';
+import { bare, calleeFunctions, endsOf, valuesOf } from './origins.js';
 import { findInSources, importsOf, oncePerService, sourcesOf } from './sources.js';
 import { fileOf } from './trace.js';
 
@@ -64,7 +64,7 @@ function isValue(node: Source): node is ts.Expression {
 function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
   if (ts.isAwaitExpression(node)) return [node.expression];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
-  if (ts.isCallExpression(node)) return calledBy(code, node).flatMap(resultsOf);
+  if (ts.isCallExpression(node)) return calleeFunctions(code, node).flatMap(resultsOf);
   if (ts.isPropertyAccessExpression(node))
     return node.expression.kind === ts.SyntaxKind.ThisKeyword ? valuesOfField(code, node) : [];
   const parameter = parameterNamed(node);

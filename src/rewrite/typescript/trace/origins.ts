@@ -113,7 +113,7 @@ const readValue = oncePerView((code, value: ts.Node) => {
     if (ts.isTypeNode(node) && !ts.isExpressionWithTypeArguments(node)) return false;
     nodes.add(node);
     if (ts.isIdentifier(node) && !isReference(node)) return false;
-    const found = [...valuesOf(code, node), ...(ts.isCallExpression(node) ? calledBy(code, node) : [])];
+    const found = [...valuesOf(code, node), ...(ts.isCallExpression(node) ? calleeFunctions(code, node) : [])];
     for (const each of found) values.add(each);
     const mayBePassedIn = ts.isIdentifier(node)
       ? findVariable(node, node.text) !== null && importOf(code, node.getSourceFile(), node.text) === null
@@ -126,7 +126,7 @@ const readValue = oncePerView((code, value: ts.Node) => {
 });
 
 /** Returns the functions of the project that a call runs, except the generated ones. */
-export const calledBy = oncePerView((code: Code, node: ts.Node): readonly ts.Node[] => {
+export const calleeFunctions = oncePerView((code: Code, node: ts.Node): readonly ts.Node[] => {
   const callee = ts.isCallExpression(node) ? code.resolved(node)?.callee : undefined;
   const functions = callee?.kind === 'project' ? callee.functions : [];
   return functions.filter(({ file }) => !code.isGenerated(file)).flatMap(({ span }) => code.functionAt(span) ?? []);

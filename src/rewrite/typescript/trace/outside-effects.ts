@@ -5,7 +5,7 @@ import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../edi
 import { findVariable } from '../../../editing/scope.js';
 import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
-import { calledBy, endsOf, keyOf, packageExportOf } from './origins.js';
+import { calleeFunctions, endsOf, keyOf, packageExportOf } from './origins.js';
 import type { ExternalStep } from './trace.js';
 import { useOf } from './uses.js';
 
@@ -46,7 +46,7 @@ export function isReadEffect(effect: Effect): boolean {
 /** True if a call is known to start work elsewhere. Any other call that nothing awaits may just change its arguments. */
 export function startsWork(code: Code, step: ExternalStep): boolean {
   const { node, role, parts = [] } = step;
-  const functions = calledBy(code, node).filter(isFunctionNode);
+  const functions = calleeFunctions(code, node).filter(isFunctionNode);
   const isPromise = (call: ts.Node): boolean =>
     useOf(call).isStarted || useOf(call).kind === 'awaited' || ts.isVoidExpression(call.parent);
   if (functions.length > 0 && functions.every(isAsync)) return true;

@@ -4,7 +4,7 @@ import { ts } from '../../../core/typescript.js';
 import { isStatementList, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
-import { calledBy } from './origins.js';
+import { calleeFunctions } from './origins.js';
 import { findChain, isInvocation } from './queries.js';
 import { ancestorsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
@@ -21,7 +21,7 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Fram
   const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
   const passed = argument === undefined ? undefined : unwrap(argument);
   if (argument === undefined || passed === undefined || !isInvocation(passed)) return false;
-  const effects = calledBy(code, passed).length > 0 ? code.resolved(passed)?.effects : undefined;
+  const effects = calleeFunctions(code, passed).length > 0 ? code.resolved(passed)?.effects : undefined;
   const isQuery = findChain(code, passed) !== null || effects?.read === true || effects?.write === true;
   const isOnEveryPath = ancestorsOf({ frame, node }).every((each) => {
     if (isStatementList(each)) return !each.statements.some((earlier) => earlier.end <= node.pos && hasExit(earlier));

@@ -99,10 +99,10 @@ function toLink(code: Code, node: Invocation): Link {
   };
 }
 
-/** Statements that PostgreSQL refuses in a transaction, at which MySQL commits, or that change the transaction. */
+/** Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they change the transaction. */
 const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
-/** Allowed on a pool passed to `joinPool`, which restores a local setting. A transaction's advisory lock lasts until the commit. */
+/** Statements that are harmless if the service's pool is joined (passed to `joinPool`): the run time restores a local setting, and the commit releases a transaction's advisory lock. */
 const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
 const SESSION_SETTING = /\bSET\s(?!.*\b(?:TRANSACTION|CONSTRAINTS|autocommit|GLOBAL)\b)|\bset_config\s*\(\s*'[\w.]+'/gi;
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
@@ -131,7 +131,7 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
     verdict.refuse(
       'query-unsupported',
       /^(?:withTransaction|transaction|startSession)$/.test(unsupported?.method ?? '')
-        ? `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one. Put all writes and the publish into that transaction; an inbox has to be asked there by hand.`
+        ? `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one. Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.`
         : `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`,
     );
     return null;
@@ -296,8 +296,8 @@ function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null 
   const owner = first.call?.receiver?.owner;
   const root = owner === undefined ? receiver : findNode(receiver.getSourceFile(), owner);
   if (root === null || (owner === undefined && !orm.roots.test(first.type ?? ''))) return null;
-  const isUnwrappable = root.kind === ts.SyntaxKind.SuperKeyword || findIn(root, ts.isOptionalChain) !== undefined;
-  return isUnwrappable ? null : (root as ts.Expression);
+  const cannotWrap = root.kind === ts.SyntaxKind.SuperKeyword || findIn(root, ts.isOptionalChain) !== undefined;
+  return cannotWrap ? null : (root as ts.Expression);
 }
 
 /** Whether an expression starts at the parameter of a transaction's callback, or at a variable that holds a session. */

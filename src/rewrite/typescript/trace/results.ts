@@ -8,7 +8,7 @@ import type { StandIn } from '../stacks/stand-ins.js';
 import type { Code } from './code.js';
 import { isLogging, isTelemetry, methodOf } from './external-calls.js';
 import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
-import { calledBy } from './origins.js';
+import { calleeFunctions } from './origins.js';
 import { fileOf, type Frame, type FrameKind } from './trace.js';
 
 /** What code does with the result of a publish. */
@@ -287,7 +287,7 @@ function isLogStatement(code: Code, node: ts.Node | undefined, isInHelper = fals
       !/\w\(| = /.test(node.expression.getText()) && [node.thenStatement, node.elseStatement ?? []].flat().every(logs)
     );
   if (!ts.isExpressionStatement(node) || !ts.isCallExpression(node.expression)) return false;
-  const helpers = isInHelper ? [] : calledBy(code, node.expression).filter(isFunctionNode);
+  const helpers = isInHelper ? [] : calleeFunctions(code, node.expression).filter(isFunctionNode);
   return (
     isLogging(node.expression) || (helpers.length > 0 && helpers.every(({ body }) => isLogStatement(code, body, true)))
   );

@@ -14,7 +14,7 @@ import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './funct
 import { findMissedEffect } from './missed-effects.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
-import { calledBy } from './origins.js';
+import { calleeFunctions } from './origins.js';
 import { followArgument } from './passed-promises.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
@@ -149,7 +149,7 @@ export class Tracer {
   }
 
   private isOwnGenerator(node: ts.Node): boolean {
-    const functions = calledBy(this.code, node).filter(isFunctionNode);
+    const functions = calleeFunctions(this.code, node).filter(isFunctionNode);
     return functions.length > 0 && functions.every(({ asteriskToken }) => asteriskToken !== undefined);
   }
 

@@ -15,7 +15,7 @@ import { findConnections } from '../../captured/broker-connections.js';
 import { payloadNotes } from '../../rules/payload.js';
 import { isRewritable } from '../../stacks/supported.js';
 import { Code } from '../../trace/code.js';
-import { calledBy } from '../../trace/origins.js';
+import { calleeFunctions } from '../../trace/origins.js';
 import { describe } from '../../trace/trace.js';
 import type { Subject } from '../judge.js';
 import { guardOneDestination } from '../message/destination.js';
@@ -210,7 +210,9 @@ function routesFile({ service }: CodemodContext): string {
 /** `save` gives back the entity; a function of the project does when it is declared to return it. */
 function returnsEntity({ write, call }: HandlerWrite, context: CodemodContext): boolean {
   if (write.path.length === 0) return write.operation === 'save';
-  const types = calledBy(new Code(context), call).map((fn) => (fn as FunctionNode).type?.getText().replace(/\s+/g, ''));
+  const types = calleeFunctions(new Code(context), call).map((fn) =>
+    (fn as FunctionNode).type?.getText().replace(/\s+/g, ''),
+  );
   return types.length > 0 && types.every((type) => type === `Promise<${write.target ?? ''}>`);
 }
 

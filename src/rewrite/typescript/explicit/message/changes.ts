@@ -4,7 +4,7 @@ import { findIn, isAssignment, isFunctionNode, isInside, unwrap, walk } from '..
 import { findVariable, isReference } from '../../../../editing/scope.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { calledBy } from '../../trace/origins.js';
+import { calleeFunctions } from '../../trace/origins.js';
 import { findChain } from '../../trace/queries.js';
 
 export interface Change {
@@ -34,7 +34,7 @@ export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change
 function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly Change['path'][] {
   const callee = unwrap(call.expression);
   const receiver = ts.isPropertyAccessExpression(callee) ? pathOf(callee.expression) : [];
-  const functions = depth < MAX_DEPTH ? calledBy(code, call).filter(isFunctionNode) : [];
+  const functions = depth < MAX_DEPTH ? calleeFunctions(code, call).filter(isFunctionNode) : [];
   if (functions.length === 0) {
     if (ASSIGNERS.test(methodOf(call))) return [[...pathOf(call.arguments[0]), '*']];
     return MUTATORS.test(methodOf(call)) && findChain(code, call) === null ? [[...receiver, '*']] : [];

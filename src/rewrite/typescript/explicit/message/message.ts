@@ -4,7 +4,7 @@ import { findVariable } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
 import type { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { bare, calledBy } from '../../trace/origins.js';
+import { bare, calleeFunctions } from '../../trace/origins.js';
 import { describe } from '../../trace/trace.js';
 import { usesDatabase } from '../calls.js';
 import { returnsIn } from '../statements.js';
@@ -46,7 +46,7 @@ function isShape(node: ts.Node | undefined): node is Shape {
 function madeByFactory(code: Code, value: ts.Expression): readonly Shape[] {
   const call = code.resolved(value);
   if (call === undefined || usesDatabase(call)) return [];
-  const results = calledBy(code, value).flatMap((fn) => {
+  const results = calleeFunctions(code, value).flatMap((fn) => {
     const body = isFunctionNode(fn) && !isAsync(fn) ? fn.body : undefined;
     const values =
       body !== undefined && ts.isBlock(body) ? returnsIn(body).map(({ expression }) => expression) : [body];

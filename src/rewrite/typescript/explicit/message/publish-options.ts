@@ -7,7 +7,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { Code } from '../../trace/code.js';
 import { methodOf } from '../../trace/external-calls.js';
-import { calledBy } from '../../trace/origins.js';
+import { calleeFunctions } from '../../trace/origins.js';
 import { describe, fileOf, rangeOf } from '../../trace/trace.js';
 import { asWritten, publishersOf } from './publishers.js';
 
@@ -163,7 +163,7 @@ function calledFunction(depth: number, { calls, code }: Way): FunctionNode | nul
   const [call, caller] = [calls[depth], calls[depth - 1]];
   if (call === undefined || caller === undefined) return null;
   return (
-    calledBy(code, caller)
+    calleeFunctions(code, caller)
       .filter(isFunctionNode)
       .find((fn) => isWithin(rangeOf(call), rangeOf(fn))) ?? null
   );
