@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryProject } from '../project.js';
 
@@ -28,8 +28,10 @@ export function createRepository(project: string): Repository {
     execFileSync('git', args, { cwd: project, env, encoding: 'utf8', stdio: 'pipe' }).trim();
   git('init', '--bare', path.join(bin, 'remote.git'));
   git('init', '--initial-branch=main');
-  git('config', 'user.name', 'Ada');
-  git('config', 'user.email', 'ada@example.org');
+  // Otherwise each commit and each push starts one more process.
+  const noMaintenance = '[maintenance]\nauto = false\n[receive]\nautogc = false\n';
+  appendFileSync(path.join(bin, 'remote.git/config'), noMaintenance);
+  appendFileSync(path.join(project, '.git/config'), `${noMaintenance}[user]\nname = Ada\nemail = ada@example.org\n`);
   git('remote', 'add', 'origin', path.join(bin, 'remote.git'));
   git('add', '--all');
   git('commit', '--message=start');

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { readTree } from '../codemods/harness.js';
 import { repetitions } from '../repetitions.js';
 import { cases, fixtures, Shop, shopFiles } from './rewrites.js';
 
@@ -36,7 +37,8 @@ describe.each([
     async (name) => {
       const [files, file] = [shopFiles([classOf(name)]), `src/Service/${classOf(name)}.php`];
       const [plain, styled] = [new Shop(files), new Shop({ ...files, [file]: convert(files[file] ?? '') })];
-      const original = styled.files();
+      // Line ends and the mark have to survive the disk.
+      const original = readTree(styled.folder);
       for (const stage of ['dual-publish', 'outbox-only'] as const) {
         await plain.rewrite(name, stage);
         expect((await styled.rewrite(name, stage)).reasons).toEqual([]);

@@ -6,17 +6,19 @@ import { findingsOfHandler } from '../../src/rewrite/planner.js';
 import { recordUndo } from '../../src/rewrite/engine/undo-records.js';
 import { prepareUndo, verifyUndo } from '../../src/rewrite/undo.js';
 import { renderSymfonyFiles } from '../../src/scaffold/symfony/place.js';
-import { completeConfig, readConfig } from '../../src/workspace/config.js';
+import { completeConfig, defaultConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { diskSink, type Change } from '../../src/workspace/sink.js';
-import type { Workspace } from '../../src/workspace/workspace.js';
+import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { analysingOnce } from '../analyse-once.js';
 import { readTree, root } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import type { RewriteWishes } from '../../src/rewrite/engine/context.js';
 
 export const fixtures = path.join(root, 'fixtures/symfony-rewrites');
+
+const app = readTree(path.join(fixtures, 'app'));
 
 export type Target = 'dual-publish' | 'outbox-only' | 'inbox';
 
@@ -26,19 +28,22 @@ export function shopFiles(services: readonly string[] | 'all'): Record<string, s
     !file.startsWith('src/Service/') ||
     services === 'all' ||
     [...services, 'PlainConsumer', 'PublishingConsumer'].includes(path.basename(file, '.php'));
-  return Object.fromEntries([...readTree(path.join(fixtures, 'app'))].filter(([file]) => isWanted(file)));
+  return Object.fromEntries([...app].filter(([file]) => isWanted(file)));
 }
 
-/** A Symfony project on disk with the generated code, and the commands that rewrite it. */
+/**
+ * A Symfony project with the generated code, and the commands that rewrite it. Most tests are about verdicts, so the project stays in
+ * memory until it is undone, or someone asks for its folder.
+ */
 export class Shop {
-  readonly folder: string;
+  private place: Map<string, string> | string;
 
   constructor(
     files: Readonly<Record<string, string>>,
     roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox'],
     layout: 'split' | 'flat' = 'split',
   ) {
-    this.folder = temporaryProject(files);
+    this.place = 'outboxify.json' in files ? temporaryProject(files) : new Map(Object.entries(files));
     const { workspace, config } = this.open();
     const generated = resolveServices(workspace, config).flatMap((found) => {
       const { runtime: _, ...flat } = found;
@@ -49,8 +54,13 @@ export class Shop {
     this.write([...contents].map(([file, after]) => ({ file, before: null, after })));
   }
 
+  get folder(): string {
+    if (typeof this.place !== 'string') this.place = temporaryProject(Object.fromEntries(this.place));
+    return this.place;
+  }
+
   files(): ReadonlyMap<string, string> {
-    return readTree(this.folder);
+    return typeof this.place === 'string' ? readTree(this.place) : new Map(this.place);
   }
 
   read(service: string): string {
@@ -83,7 +93,7 @@ export class Shop {
 
   undo(name: string, stage: Target): Promise<void> {
     return analysingOnce(() => {
-      const { workspace, config } = this.open();
+      const { workspace, config } = this.open(this.folder);
       const plan = prepareUndo(workspace, config, name, [stage]);
       const [reason] = verifyUndo(workspace, config, plan).reasons;
       if (reason !== undefined) throw new Error(reason.message);
@@ -92,14 +102,27 @@ export class Shop {
   }
 
   write(changes: readonly Change[]): void {
-    diskSink(this.folder).apply(changes);
+    const { place } = this;
+    if (typeof place === 'string') return void diskSink(place).apply(changes);
+    for (const { file, before, after } of changes) {
+      if ((place.get(file) ?? null) !== before) throw new Error(`'${file}' is not as the change expects`);
+      if (after === null) place.delete(file);
+      else place.set(file, after);
+    }
   }
 
-  private open(): { readonly workspace: Workspace; readonly config: Config } {
-    const draft = readConfig(this.folder, undefined);
-    const { caches: _, ...workspace } = openWorkspace(this.folder, draft);
+  private open(place = this.place): { readonly workspace: Workspace; readonly config: Config } {
+    const draft = typeof place === 'string' ? readConfig(place, undefined) : defaultConfig;
+    const workspace = typeof place === 'string' ? openWorkspace(place, draft) : inMemory(place);
     return { workspace, config: completeConfig(draft, workspace) };
   }
+}
+
+/** As on disk, hidden files can be read but are not listed, except the record of the generated code. */
+function inMemory(texts: ReadonlyMap<string, string>): Workspace {
+  const workspace = memoryWorkspace(Object.fromEntries(texts));
+  const listed = workspace.files().filter((file) => !/(?:^|\/)\.(?!generated\.json$)/.test(file));
+  return { ...workspace, files: () => listed };
 }
 
 const IN_EXPLICIT_FORM = ['ClassicConstructor.run', 'PositionalArguments.run', 'NoConstructor.run'];
