@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runRewrite } from '../../src/cli/rewrite/index.js';
 import type { RewriteOptions } from '../../src/cli/options.js';
+import { analysingOnce } from '../analyse-once.js';
 import { createProject, openProject, readCases, readTree } from './harness.js';
 
 const fixture = readCases().find(({ codemod, name }) => codemod === 'dual-publish-direct' && name === 'save-then-emit');
@@ -71,15 +72,17 @@ afterEach(() => {
 
 async function run(handler: string, options: Partial<RewriteOptions> = {}): Promise<number> {
   printed = [];
-  return runRewrite({
-    cwd: project.folder,
-    color: false,
-    handler,
-    to: 'dual-publish',
-    write: true,
-    format: 'json',
-    ...options,
-  });
+  return analysingOnce(() =>
+    runRewrite({
+      cwd: project.folder,
+      color: false,
+      handler,
+      to: 'dual-publish',
+      write: true,
+      format: 'json',
+      ...options,
+    }),
+  );
 }
 
 const undo = (handler: string): Promise<number> => run(handler, { undo: true, to: undefined });

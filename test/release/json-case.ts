@@ -1,5 +1,6 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { temporaryProject } from '../project.js';
 import { run, runOk } from './command-line.js';
 import { copyProject, editFile, restoreDatabase, userEdit, type Release } from './fixture.js';
 import { jsonFields, type JsonFields } from './json-fields.js';
@@ -21,10 +22,15 @@ export interface JsonOutput {
   readonly fields: JsonFields;
 }
 
+/** Every copy is made in the same place, so that cases with the same files share an analysis. */
+let place: string | undefined;
+
 /** Runs a case on its own copy of the project. */
 export async function runCase(release: Release, testCase: JsonCase, databaseUrl: string): Promise<JsonOutput> {
   const { command, database = false, without = [], after } = testCase;
-  const project = copyProject({ release });
+  const project = (place ??= temporaryProject({}));
+  rmSync(project, { recursive: true, force: true });
+  renameSync(copyProject({ release }), project);
   // A template may change the same lines, and a merge conflict rightly changes the exit code of `update`.
   if (existsSync(path.join(project, userEdit.file)))
     editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));

@@ -6,6 +6,7 @@ import { runRelay } from '../../src/cli/relay/index.js';
 import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { onlyRouteTypes } from '../../src/scaffold/legacy/route-types.js';
+import { analysingOnce } from '../analyse-once.js';
 import { temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";
@@ -55,7 +56,7 @@ async function relay(cwd: string, options: object = {}): Promise<{ code: number;
     return true;
   });
   try {
-    return { code: await runRelay({ cwd, color: false, quiet: true, ...options }), text };
+    return { code: await analysingOnce(() => runRelay({ cwd, color: false, quiet: true, ...options })), text };
   } finally {
     write.mockRestore();
   }
