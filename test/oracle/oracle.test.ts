@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { getOrMake } from '../../src/core/memo.js';
 import { isLong } from '../repetitions.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
@@ -80,9 +81,12 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
     ],
   ];
 
+  /** Several sabotages start from the same batch, which runs intact only once. */
+  const intactRuns = new Map<string, ReturnType<typeof runBatch>>();
+
   it.each(sabotages)('fails for code that %s', async (...[, by, program, guard, replacement, rule]) => {
     const batch = { ...onPostgres, by, orm: 'typeorm', programs: [program] } as const;
-    expect((await runBatch(batch)).failures).toEqual([]);
+    expect((await getOrMake(intactRuns, JSON.stringify(batch), () => runBatch(batch))).failures).toEqual([]);
     const { failures } = await runBatch({ ...batch, sabotage: (text) => text.replace(guard, replacement) });
     // A send that does not wait for the commit may be caught by either of two rules.
     expect(failures.map(ruleOf)).toEqual([

@@ -4,7 +4,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 
 const fixtures = path.resolve(import.meta.dirname, '../../fixtures/scan');
 const workspace = openWorkspace(fixtures, defaultConfig);
@@ -14,7 +14,9 @@ const files = workspace
   .filter(
     (file) =>
       /\.[jt]s$/.test(file) && !/\/test\/(?:fixtures|setup)\/|skip-suite-among-the-sources\/src\/checks/.test(file),
-  );
+  )
+  // The long tests mutate every file.
+  .filter((_, at) => isLong() || at % 2 === 0);
 
 /** Numbers in [0, 1) that are the same in every run (mulberry32). */
 function numbers(seed: number): () => number {
@@ -39,7 +41,7 @@ function mutated(text: string, random: () => number): string {
 }
 
 it.each([1, ...repetitions(2, 3, 4)])(
-  'reads every file with pieces deleted, doubled or moved, or passes it over and says so (seed %i)',
+  'reads each file with pieces deleted, doubled or moved, or passes it over and says so (seed %i)',
   (seed) => {
     const random = numbers(seed);
     const changed = Object.fromEntries(
