@@ -49,7 +49,7 @@ export interface Progress {
   readonly hasBaseline: boolean;
   /** Whether this run has recorded `facts.figures`, so that recording them again is not a step. */
   readonly hasRecorded?: boolean;
-  /** Whether a rewrite of the handler to its next stage can be proved, as far as planning tells. */
+  /** Whether a rewrite of the handler to its next stage is possible, as far as planning tells. */
   readonly canRewrite: (handler: HandlerState) => boolean;
   /** The same for the inbox of a subscriber. */
   readonly canInbox: (subscriber: Subscriber) => boolean;

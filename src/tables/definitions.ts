@@ -5,9 +5,9 @@ import type { Dialect } from '../sql/tables.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { sqlChanges } from './builders/builder.js';
 import { builderFor } from './builders/registry.js';
-import type { Change, Column, Index } from './changes.js';
+import type { Change, Column, Index, MigrationStep } from './changes.js';
 import { declaredIn } from './models/read.js';
-import { readScript } from './read-script.js';
+import { readScript, type Script } from './read-script.js';
 import { filesFor, loadScript, scriptOf } from './sources.js';
 
 /** What one statement, call or model says about a table. */
@@ -36,19 +36,24 @@ export function readDefinitions(workspace: Workspace, file: string, dialect: Dia
   }));
   if (file.endsWith('.prisma') || !(SQL.test(text) || BUILDER_CALL.test(text))) return models;
   const script = scriptOf(file, text);
-  const changes: Change[] = readScript(script, {
-    dialect,
-    builder: builderFor(text),
-    withTopLevel: true,
-    files: filesFor(workspace, new Set()),
-    load: (from, specifier) => loadScript(workspace, from, specifier, (each) => each),
-  }).flatMap((step) => step.changes);
+  const changes = builderSteps(workspace, script, dialect).flatMap((step) => step.changes);
   // A service may also create its tables as it starts, from a string anywhere in its code.
   for (const steps of [script.facts.top, ...script.facts.functions.map(({ body }) => body)])
     visitSteps(steps, (e) => {
       if (SQL.test(textOf(e))) changes.push(...sqlChanges(textOf(e), dialect));
     });
   return [...models, ...changes.flatMap(toDefinitions)];
+}
+
+/** Returns what a script's calls of a migration tool do, also those at its top level. */
+export function builderSteps(workspace: Workspace, script: Script, dialect: Dialect): readonly MigrationStep[] {
+  return readScript(script, {
+    dialect,
+    builder: builderFor(script.text),
+    withTopLevel: true,
+    files: filesFor(workspace, new Set()),
+    load: (from, specifier) => loadScript(workspace, from, specifier, (each) => each),
+  });
 }
 
 function textOf(e: Expression): string {

@@ -46,7 +46,7 @@ export interface RereadWorkspace extends Workspace {
 }
 
 /**
- * The same workspace with some files changed in memory: how a rewrite is proved before anything is written.
+ * The same workspace with some files changed in memory: how a rewrite is verified before anything is written.
  * A null content means that the file does not exist.
  */
 export function overlay(workspace: Workspace, changes: ReadonlyMap<string, string | null>): Workspace {

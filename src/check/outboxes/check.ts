@@ -56,11 +56,7 @@ export function findOutboxQueries(
 
 function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): OutboxModel | null {
   const dependencies = findManifests(workspace).flatMap((manifest) => [...manifest.dependencies]);
-  return outboxModel(analysis, {
-    files: workspace.files(),
-    textOf: (file) => workspace.read(file) ?? '',
-    dependencies,
-  });
+  return outboxModel(analysis, { workspace, dependencies });
 }
 
 /** The rules are for hand-written code, and would take the run time's look at earlier rows for a claim. */

@@ -8,12 +8,12 @@ import {
   type Subscriber,
 } from '../../core/finding.js';
 import type { Problem } from '../../core/problem.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import { relayOf } from './publishes.js';
 import { callsOn } from './read.js';
 import { isDelay, isPayload, isState, tableName, type Statement } from './statement.js';
-import { tablesIn, type DeclaredTable } from './shapes.js';
+import { modelsInPrisma, tablesIn, tablesInSql, type DeclaredTable } from './shapes.js';
 import { isByShape, isMessageId, joined, recognise, type HandMade } from './tables.js';
-import { modelsInPrisma, tablesInSql } from './text-shapes.js';
 import { sqlIn } from './texts.js';
 import { Units, type Unit } from './units.js';
 
@@ -101,9 +101,8 @@ const MAY_BE_ONE = /outbox|inbox|event|message|notification|publication|idempote
 
 /** What a model is made from. */
 export interface Sources {
-  /** Files that are no code, too: SQL and schemas of Prisma are read for the tables that they declare. */
-  readonly files: readonly string[];
-  readonly textOf: (file: string) => string;
+  /** Its SQL files and schemas of Prisma are read too, for the tables that they declare. */
+  readonly workspace: Workspace;
   readonly dependencies: Iterable<string>;
 }
 
@@ -114,7 +113,11 @@ export function outboxModel(
 ): OutboxModel | null {
   const files = [...analysis.facts.values()].filter(({ file }) => !ASIDE.test(file));
   const { statements: sql, created } = sqlIn(files);
-  const declared = [...files.flatMap(tablesIn), ...created, ...declaredInText(given)];
+  const declared = [
+    ...files.flatMap((facts) => tablesIn(given.workspace, facts)),
+    ...created,
+    ...declaredInText(given.workspace),
+  ];
   const names = new Map([...LIKELY, ...sql.map(({ table }) => table)].map((name) => [name, name]));
   for (const { name, title, aliases } of declared)
     for (const alias of [name, tableName(title), ...aliases.map(tableName)]) names.set(alias, name);
@@ -129,7 +132,7 @@ export function outboxModel(
   );
   const called = files.flatMap((facts) =>
     callsOn(facts, candidates, {
-      textOf: (e) => given.textOf(facts.file).slice(e.start, e.end),
+      textOf: (e) => (given.workspace.read(facts.file) ?? '').slice(e.start, e.end),
       isOther: ({ start, end }) => other.has(`${facts.file}:${start}:${end}`),
     }),
   );
@@ -165,14 +168,17 @@ export function outboxModel(
   };
 }
 
-function declaredInText({ files, textOf }: Sources): readonly DeclaredTable[] {
-  return files.flatMap((file) =>
-    file.endsWith('.prisma')
-      ? modelsInPrisma(textOf(file), file)
-      : /\.sql$/.test(file)
-        ? tablesInSql(textOf(file), { file, line: 1 })
-        : [],
-  );
+function declaredInText(workspace: Workspace): readonly DeclaredTable[] {
+  const textOf = (file: string): string => workspace.read(file) ?? '';
+  return workspace
+    .files()
+    .flatMap((file) =>
+      file.endsWith('.prisma')
+        ? modelsInPrisma(textOf(file), file)
+        : /\.sql$/.test(file)
+          ? tablesInSql(textOf(file), { file, line: 1 })
+          : [],
+    );
 }
 
 function pollsOf(tables: readonly HandMade[], statements: readonly Statement[], units: Units): readonly Poll[] {

@@ -5,7 +5,7 @@ import { eachExpression, type Home } from './homes.js';
 import type { DeclaredTable } from './shapes.js';
 import { readSql } from './sql-statements.js';
 import type { Statement, Use } from './statement.js';
-import { tablesInSql } from './text-shapes.js';
+import { tablesInSql } from './shapes.js';
 
 /** Texts that names stand for, in the whole project. */
 type Texts = ReadonlyMap<string, Expression>;

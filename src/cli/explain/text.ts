@@ -120,7 +120,7 @@ function rewriteSection({ stage }: Finding, { rewrite, subject, style }: Finding
   const questions = decisionLines(rewrite.questions).map(printable);
   if (!rewrite.possible && reasons.length === 0) return section(`What '${command}' asks`, questions, style);
   if (!rewrite.possible) return section(`Why '${command}' can't do it`, reasons, style);
-  const lines = [`'${command}' prints this patch once it is proved, and writes it with --write.`, ...reasons];
+  const lines = [`'${command}' verifies and prints this patch, and writes it with --write.`, ...reasons];
   return [
     section('What the rewrite would do', lines, style),
     ...(rewrite.patch === '' ? [] : [rewrite.patch.trimEnd()]),

@@ -92,6 +92,7 @@ function drizzleTable(runner: Runner, { links }: Chain): Found | null {
       (column) => column.kind === 'chain' && linkOf(column.links, 'primaryKey') !== undefined && isGenerated(column),
     ),
     orm: 'Drizzle',
+    properties,
     columns: columnsBy(properties),
     indexes: [...single, ...listed.flatMap(drizzleIndex)],
   };
@@ -176,6 +177,7 @@ function sequelizeModel({ root, links }: Chain): Found | null {
     ),
     isPartial: name === null || given?.kind !== 'fields' || attributes.isOpen,
     orm: 'Sequelize',
+    properties,
     columns: columnsBy(properties),
     indexes: [
       ...indexes,
@@ -233,6 +235,7 @@ function entitySchema(options: Value | undefined): Found | null {
     model: textOrNull(field(options, 'name')) ?? name,
     hasGeneratedKey: primary.some((key) => isGenerated(own.fields.get(key))),
     orm: field(options, 'columns') === undefined ? 'MikroORM' : 'TypeORM',
+    properties,
     columns: columnsBy(properties),
     isPartial: options !== undefined && isLeftAlone([options]),
     indexes: [

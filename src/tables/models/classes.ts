@@ -96,6 +96,7 @@ function entityOf(runner: Runner, fact: ClassFact, { marksOf, marks, given, orm,
   return {
     table: { schema: textOf(inFields(given, 'schema')) ?? null, name },
     model: fact.name ?? name,
+    isClass: true,
     hasGeneratedKey: fields
       .filter(({ property }) => primary.includes(property))
       .some((key) => key.isSet || key.marks.some((mark) => [mark.name, ...mark.args].some(isGenerated))),
@@ -103,6 +104,7 @@ function entityOf(runner: Runner, fact: ClassFact, { marksOf, marks, given, orm,
     orm,
     file,
     line: fact.line,
+    properties,
     columns: columnsBy(properties),
     // An index or a table that TypeORM is told to leave alone was made by hand.
     isPartial: isLeftAlone(given) || all.some(({ args }) => inFields(args, 'synchronize') !== undefined),

@@ -9,6 +9,9 @@ export interface Declared {
   readonly line: number;
   readonly columns: readonly Column[];
   readonly indexes: readonly Index[];
+  readonly properties: Properties;
+  /** True for an entity class with decorators. */
+  readonly isClass?: boolean;
   /** The class or model, if the code calls it something else than the table. */
   readonly model?: string;
   /** Whether the ORM or the database gives each row its primary key. */

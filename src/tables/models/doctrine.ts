@@ -41,6 +41,7 @@ export function doctrineXml(file: string, text: string): Declared[] {
       orm: 'Doctrine',
       file,
       line: lineIn(text, match.index),
+      properties,
       columns: columnsBy(properties),
       indexes: [
         ...keyOf(
@@ -92,6 +93,7 @@ export function doctrineAnnotations(file: string, text: string): Declared[] {
       orm: 'Doctrine',
       file,
       line: lineIn(text, match.index + whole.indexOf(`class ${name}`)),
+      properties,
       columns: columnsBy(properties),
       indexes: [
         ...keyOf(

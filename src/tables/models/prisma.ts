@@ -3,7 +3,7 @@ import { indexOf, type Index } from '../changes.js';
 import { predicateOf } from '../sql/definitions.js';
 import { columnsBy, keysBy, type Declared, type Properties } from './declared.js';
 
-type Model = Declared & { readonly model: string; readonly properties: Properties };
+type Model = Declared & { readonly model: string };
 
 /** The models of a schema file of Prisma: `model Outbox { … @@map("outbox") }`. */
 export function prismaModels(file: string, source: string): Model[] {

@@ -1,3 +1,4 @@
+import type { FileFacts } from '../../ir/facts.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { moduleOf } from '../script/evaluate.js';
 import { call, newShared, type Runner } from '../script/run.js';
@@ -9,8 +10,8 @@ import type { Declared } from './declared.js';
 import { doctrineAnnotations, doctrineXml } from './doctrine.js';
 import { prismaModels } from './prisma.js';
 
-/** Returns the tables that the entities, models or schema in a file declare. */
-export function declaredIn(workspace: Workspace, file: string, text: string): readonly Declared[] {
+/** Returns the tables that the entities, models or schema in a file declare. `facts` saves parsing it again. */
+export function declaredIn(workspace: Workspace, file: string, text: string, facts?: FileFacts): readonly Declared[] {
   if (file.endsWith('.prisma')) return prismaModels(file, text);
   if (file.endsWith('.xml')) return doctrineXml(file, text);
   const isPhp = file.endsWith('.php');
@@ -33,7 +34,7 @@ export function declaredIn(workspace: Workspace, file: string, text: string): re
       loadScript(workspace, from, specifier, (script) => moduleOf(quiet, script.facts, script.text)),
   };
   const quiet: Runner = { ...runner, perform: () => undefined };
-  const script = scriptOf(file, text);
+  const script = facts === undefined ? scriptOf(file, text) : { facts, text };
   const module = moduleOf(runner, script.facts, text, true);
   if (/\.define\(|\.init\(/.test(text))
     for (const fact of script.facts.functions.filter(outermost))
