@@ -19,7 +19,8 @@ export interface Names {
 /** Returns the candidates that match in the most exact way: by name, id, place, the last part of the name, or destination. */
 export function lookUp<T>(all: readonly T[], given: string, namesOf: (candidate: T) => Names): readonly T[] {
   const id = given.toLowerCase();
-  const isIn = (file: string, name?: string | null): boolean => name != null && given === `${file}#${name}`;
+  const isIn = (file: string, name?: string | null): boolean =>
+    name != null && given.replace(/^\.\//, '') === `${file}#${name}`;
   const ways: readonly ((names: Names) => boolean)[] = [
     ({ name }) => name === given,
     ({ file, name }) => isIn(file, name),

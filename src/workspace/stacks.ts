@@ -5,7 +5,10 @@ import { findManifests } from './manifests.js';
 import { joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
-/** Dependency names that say through what a service writes: what the code of its outbox is written for. */
+/**
+ * The packages that the run time is written for, the main one first. This is not the adapters' list: `scan` also reads clients
+ * such as `@neondatabase/serverless`, for which no code can be generated.
+ */
 export const ormPackages: Readonly<Record<OrmId, readonly string[]>> = {
   typeorm: ['typeorm', '@nestjs/typeorm'],
   'mikro-orm': [

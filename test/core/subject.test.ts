@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { handlerSubject, isAt, labelOf, subscriberSubject } from '../../src/core/subject.js';
 import type { Handler, Subscriber } from '../../src/core/finding.js';
 import { lostEvent } from '../report/sample.js';
-import { namesOfFinding } from '../../src/core/look-up.js';
+import { lookUp, namesOfFinding } from '../../src/core/look-up.js';
 
 const handler = (name: string, file = 'src/a.ts', start = 10): Handler => ({
   name,
@@ -60,4 +60,17 @@ test('a place is the line of a function, or one of its path', () => {
   expect(isFindingAt(`${of.file}:${of.line}`, lostEvent)).toBe(true);
   expect(isFindingAt(`${publish.file}:${publish.line}`, lostEvent)).toBe(true);
   expect(isFindingAt(`${of.file}:99999`, lostEvent)).toBe(false);
+});
+
+test.each([
+  ['place', ['place']],
+  ['Orders.place', ['Orders.place']],
+  ['./src/a.ts#Orders.pay', ['Orders.pay']],
+  ['pay', ['Orders.pay', 'Bills.pay']],
+  ['BEEF', ['Bills.pay']],
+  ['bee', []],
+])('%s names only those that match most exactly', (given, expected) => {
+  const all = ['place', 'Orders.place', 'Orders.pay', 'Bills.pay'];
+  const namesOf = (name) => ({ file: 'src/a.ts', name, ids: name === 'Bills.pay' ? ['beef01'] : [], isAt: false });
+  expect(lookUp(all, given, namesOf)).toEqual(expected);
 });
