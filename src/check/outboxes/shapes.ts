@@ -40,8 +40,8 @@ const MYSQL_INDEX = /^(?:key|index) (?:$|.*\(\D)/;
 export function tablesInSql(sql: string, { file, line }: Place): readonly DeclaredTable[] {
   return [...sql.matchAll(CREATE)].flatMap(({ 0: statement, index }) => {
     // The database is not known. SQLite's dialect takes every kind of quote.
-    const [change] = sqlChanges(`${statement.replace(COMPUTED, '"$&"')})`, 'sqlite');
-    return createdBy(change, statement, { file, line: line + lineIn(sql, index) - 1 });
+    const changes = sqlChanges(`${statement.replace(COMPUTED, '"$&"')})`, 'sqlite');
+    return createdBy(changes.slice(0, 1), statement, { file, line: line + lineIn(sql, index) - 1 });
   });
 }
 
@@ -67,7 +67,7 @@ export function tablesIn(workspace: Workspace, facts: FileFacts): readonly Decla
   const steps = text.includes('createTable') ? builderSteps(workspace, { facts, text }, 'postgresql') : [];
   return [
     ...models.map((model) => ({ ...model, aliases: [...model.aliases, ...variableAt(facts, text, model.line)] })),
-    ...steps.flatMap(({ line, changes }) => changes.flatMap((change) => createdBy(change, text, { file, line }))),
+    ...steps.flatMap(({ line, changes }) => createdBy(changes, text, { file, line })),
   ];
 }
 
@@ -79,8 +79,17 @@ function variableAt({ top }: FileFacts, text: string, line: number): readonly st
   });
 }
 
-function createdBy(change: Change | undefined, source: string, place: Place): DeclaredTable[] {
-  if (change?.kind !== 'create-table' || change.made.columns.length === 0) return [];
+/** Returns the table that one statement or call creates. A builder such as Knex's adds the columns and keys one by one. */
+function createdBy([change, ...later]: readonly Change[], source: string, place: Place): DeclaredTable[] {
+  if (change?.kind !== 'create-table') return [];
+  const added = later.filter((each) => each.kind === 'add-column');
+  const columns = [...change.made.columns, ...added.map(({ column }) => column)];
+  const indexes = [
+    ...change.made.indexes,
+    ...added.flatMap((each) => each.indexes),
+    ...later.flatMap((each) => (each.kind === 'add-index' ? [each.index] : [])),
+  ];
+  if (columns.length === 0) return [];
   // The parser gives columns in lower case, and `eventId` is to be `event_id`.
   const spellings = new Map(source.match(/\w*[a-z\d][A-Z]\w*/g)?.map((word) => [word.toLowerCase(), word]));
   const nameOf = (column: string): string => snake(spellings.get(column) ?? column);
@@ -90,10 +99,8 @@ function createdBy(change: Change | undefined, source: string, place: Place): De
       name: tableName(change.table.name),
       title: snake(change.table.name),
       aliases: [],
-      columns: change.made.columns
-        .filter(({ name, type }) => !MYSQL_INDEX.test(`${name} ${type}`))
-        .map(({ name }) => nameOf(name)),
-      unique: uniqueKeys(change.made.indexes, nameOf),
+      columns: columns.filter(({ name, type }) => !MYSQL_INDEX.test(`${name} ${type}`)).map(({ name }) => nameOf(name)),
+      unique: uniqueKeys(indexes, nameOf),
       isClass: false,
     },
   ];

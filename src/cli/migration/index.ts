@@ -1,4 +1,3 @@
-import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';

@@ -76,11 +76,11 @@ function foreignIn(table: TableName, name: string, value: Value | undefined): Ch
   ];
 }
 
-/** An attribute of a table or a model: a type, or an object that has one. */
+/** An attribute of a table or a model: a type, or an object that has one. Without a dialect, the type is not read. */
 export function attributeIn(
   name: string,
   value: Value,
-  dialect: Dialect,
+  dialect: Dialect | null,
 ): { readonly column: Column; readonly indexes: readonly Index[] } {
   const isPlain = value.kind !== 'fields';
   const given = isPlain ? undefined : value;
@@ -90,7 +90,7 @@ export function attributeIn(
   const isUnique = unique !== undefined && flag(given, 'unique') === true;
   const own = textField(given, 'field') ?? name;
   const column = columnOf(own, {
-    ...typeOf(OURS.has(own) ? typeText(type, dialect) : '', dialect),
+    ...(dialect === null ? {} : typeOf(OURS.has(own) ? typeText(type, dialect) : '', dialect)),
     notNull: isKey || flag(given, 'allowNull') === false,
     ...(flag(given, 'autoIncrement') === true
       ? { default: 'generated' }
@@ -110,7 +110,7 @@ export function attributeIn(
 /** Columns that name the same key, by a text, have one together; two that are primary are one key. */
 export function attributesIn(
   value: Value | undefined,
-  dialect: Dialect,
+  dialect: Dialect | null,
 ): { readonly columns: readonly Column[]; readonly indexes: readonly Index[] } {
   if (value?.kind !== 'fields' || value.isOpen) throw new NotRead();
   const all = [...value.fields].map(([name, attribute]) => attributeIn(name, attribute, dialect));

@@ -156,7 +156,7 @@ function sequelizeModel({ root, links }: Chain): Found | null {
   const options = given?.kind === 'fields' ? given.fields : new Map<string, Value>();
   const model = textOrNull(link.name === 'define' ? link.args[0] : options.get('modelName'));
   const name = textOrNull(options.get('tableName')) ?? (link.name === 'define' ? model : null);
-  const { columns, indexes } = attributesIn({ ...attributes, isOpen: false }, 'postgresql');
+  const { columns, indexes } = attributesIn({ ...attributes, isOpen: false }, null);
   const properties: Properties = new Map(
     [...attributes.fields.keys()].map((key, at) => [
       key,
@@ -165,9 +165,11 @@ function sequelizeModel({ root, links }: Chain): Found | null {
   );
   const listed = options.get('indexes');
   const table = { schema: textOrNull(options.get('schema')), name: name ?? model ?? root };
+  // The key of a single attribute has its name in lower case.
+  const inLowerCase = new Map([...properties].map(([property, column]) => [property.toLowerCase(), column]));
   const byColumn = ({ keys, ...index }: Index): Index => ({
     ...index,
-    keys: keys.map((key) => ({ ...key, column: properties.get(key.text) ?? snake(key.text) })),
+    keys: keys.map((key) => ({ ...key, column: inLowerCase.get(key.text.toLowerCase()) ?? snake(key.text) })),
   });
   return {
     table,

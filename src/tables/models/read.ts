@@ -10,19 +10,20 @@ import type { Declared } from './declared.js';
 import { doctrineAnnotations, doctrineXml } from './doctrine.js';
 import { prismaModels } from './prisma.js';
 
+const PHP_MAPPING = /\bORM\\|\bMapping\\/;
+const DECLARATION = /@(?:Entity|Table)\b|Table\(|drizzle-orm|\.table\(|EntitySchema|defineEntity|Creator/;
+
+// Sequelize's models are often made in a function. Running a file's functions is slow, and many libraries have an `init`.
+const DEFINE = /\.define\(/;
+const INIT = /\.init\(\s*(?:\{[^]*\b(?:sequelize|modelName|tableName)\b|[\w.]+(?:\([^()]*\))?,\s*(?:\w+\s*\)|\{))/;
+
 /** Returns the tables that the entities, models or schema in a file declare. `facts` saves parsing it again. */
 export function declaredIn(workspace: Workspace, file: string, text: string, facts?: FileFacts): readonly Declared[] {
   if (file.endsWith('.prisma')) return prismaModels(file, text);
   if (file.endsWith('.xml')) return doctrineXml(file, text);
   const isPhp = file.endsWith('.php');
-  if (
-    !(
-      isPhp
-        ? /\bORM\\|\bMapping\\/
-        : /@(?:Entity|Table)\b|\b\w*Table\w*\(|\.table\(|EntitySchema|defineEntity|\.define\(|\.init\(|Creator/
-    ).test(text)
-  )
-    return [];
+  const mayDefine = !isPhp && (DEFINE.test(text) || INIT.test(text));
+  if (!mayDefine && !(isPhp ? PHP_MAPPING : DECLARATION).test(text)) return [];
   const chains: Chain[] = [];
   const runner: Runner = {
     depth: 0,
@@ -36,7 +37,7 @@ export function declaredIn(workspace: Workspace, file: string, text: string, fac
   const quiet: Runner = { ...runner, perform: () => undefined };
   const script = facts === undefined ? scriptOf(file, text) : { facts, text };
   const module = moduleOf(runner, script.facts, text, true);
-  if (/\.define\(|\.init\(/.test(text))
+  if (mayDefine)
     for (const fact of script.facts.functions.filter(outermost))
       call(
         runner,
