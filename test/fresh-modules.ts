@@ -1,3 +1,4 @@
+import ts from 'typescript';
 import { vi } from 'vitest';
 import { forgetRuntimes } from './new-process.js';
 
@@ -5,3 +6,6 @@ import { forgetRuntimes } from './new-process.js';
 // then gets its own copies of the test helpers, with their state and their `afterAll`.
 vi.resetModules();
 forgetRuntimes();
+
+// The compiler remembers the first working directory that it sees. That must not be the project of a command run in this process.
+ts.sys.getCurrentDirectory();

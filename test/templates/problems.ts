@@ -11,7 +11,7 @@ export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
   const host = ts.createCompilerHost(options);
   return {
     ...host,
-    // The compiler remembers the first working directory that it sees, which may be that of a command run in this process.
+    // The compiler's own answer is cached, and may be the project of a command that ran in this process.
     getCurrentDirectory: () => repository,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors, // as in tsc
     getSourceFile(file, how) {
