@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastValueFrom, of, throwError } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
 import { sqsV2Bus } from '../../packages/runtime/src/buses/aws-v2.js';
 import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
@@ -61,6 +61,17 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     } finally {
       client.release();
     }
+  };
+  const openPool = (options) => {
+    const db = kit.runtime.join(new (kit.runtime.load('pg').Pool)({ connectionString: kit.database.url, ...options }));
+    onTestFinished(() => db.end());
+    return db;
+  };
+  const whileLocked = async (table, work) => {
+    const other = new (kit.runtime.load('pg').Client)({ connectionString: kit.database.url });
+    await other.connect();
+    await other.query(`BEGIN; LOCK ${table}`);
+    await work().finally(() => other.end());
   };
   beforeEach(() => {
     failing = null;
@@ -129,6 +140,13 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       await expect(scope(work('a'))).rejects.toBe(failure);
       await scope(work('b'), { send: 'caught' });
       expect(await kit.state()).toEqual({ items: ['b'], stored: ['x', 'x'], sent: [] });
+    });
+
+    it('throws the error of a publisher that is not async from the scope, as nothing awaits that', async () => {
+      const call = { method: 'sendToQueue', args: ['items', Buffer.from('{"id":"x"}')] };
+      const publish = () => void kit.runtime.captureCall(amqpBus, call, (...args) => channel.sendToQueue(...args));
+      failing = 'x';
+      await expect(scope(() => insert('a').then(publish))).rejects.toBe(failure);
     });
 
     it('makes a send that is not awaited, without waiting for its answer', async () => {
@@ -261,13 +279,66 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
   });
 
   describe('keeps its transaction unnoticed', () => {
-    it('by a commit after eight writes, which it logs once', async () => {
-      await scope(async () => {
-        for (let at = 0; at < 17; at += 1) await insert(`item ${at}`);
-        expect((await kit.state()).items).toHaveLength(16);
-      });
+    it('by a commit after a hundred reads, which it logs once', async () => {
+      const work = (id) => async () => {
+        await insert(id);
+        for (let at = 0; at <= 100; at += 1) await kit.db.query('SELECT 1');
+        expect((await kit.state()).items).toContain(id);
+      };
+      for (const id of ['a', 'b']) await scope(work(id));
       expect(kit.earlyCommits('length')).toBe(2);
       expect(console.warn).toHaveBeenCalledTimes(1);
+    });
+
+    it('by giving each write a transaction of its own, and no statement a setting', async () => {
+      const returning = "RETURNING txid_current() AS id, current_setting('lock_timeout') AS timeout";
+      const write = async (id) => (await kit.db.query(`INSERT INTO items VALUES ($1) ${returning}`, [id])).rows[0];
+      await scope(async () => {
+        const [first, second] = [await write('a'), await write('b')];
+        expect(second).toEqual({ id: expect.not.stringMatching(`^${first.id}$`), timeout: '0' });
+        expect((await kit.db.query('SHOW lock_timeout')).rows).toEqual([{ lock_timeout: '0' }]);
+      });
+    });
+
+    it.each([
+      ['repeatable read', []],
+      ['serializable', ['a']],
+    ])('by leaving a write the default level %s', async (level, committed) => {
+      const options = `-c default_transaction_isolation=${level.replace(' ', '\\ ')}`;
+      const db = openPool({ options });
+      await scope(async () => {
+        const { rows } = await db.query(
+          "INSERT INTO items VALUES ('a') RETURNING current_setting('transaction_isolation') AS level",
+        );
+        expect([rows, (await kit.state()).items]).toEqual([[{ level }], committed]);
+        await kit.database.query("INSERT INTO items VALUES ('b')");
+        expect((await db.query("SELECT id FROM items WHERE id = 'b'")).rowCount).toBe(1);
+      });
+    });
+
+    it('by a commit before a read that its client may time out', async () => {
+      await scope(async () => {
+        await insert('a');
+        await whileLocked('parts', async () => {
+          await expect(kit.db.query({ text: 'SELECT * FROM parts', query_timeout: 20 })).rejects.toThrow('timeout');
+          await add('a');
+          await kit.expectOnly('a');
+        });
+      });
+      expect(kit.earlyCommits('timeout')).toBe(1);
+    });
+
+    it('by letting a write commit after its client has timed out', async () => {
+      const query = { text: "INSERT INTO items VALUES ('a')", query_timeout: 20 };
+      await whileLocked('items', () => expect(scope(() => kit.db.query(query))).rejects.toThrow('timeout'));
+      await vi.waitFor(async () => expect((await kit.state()).items).toEqual(['a']), 30_000);
+    });
+
+    it("by committing the code's own transaction after an error that never reached the database", async () => {
+      const unwritable = { toPostgres: () => JSON.parse('') };
+      const work = (own) => insert('a', own).then(() => own.query('SELECT $1', [unwritable]).catch(ignore));
+      await scope(() => inTransaction('BEGIN', work).then(() => add('a')));
+      await kit.expectOnly('a');
     });
 
     it('by checking a deferred constraint where the commit of the code did', async () => {
@@ -398,6 +469,54 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       await own.query('COMMIT').finally(() => own.release());
       await vi.waitFor(() => kit.expectOnly('a'), 30_000);
     });
+
+    it.each([
+      ['in the scope', (begin, work) => scope(() => begin().then(work))],
+      ['around it', (begin, work) => begin().then((own) => scope(() => work(own), { inTransaction: true }))],
+    ])('by sending once from a transaction %s that the code leaves open', async (_, run) => {
+      let own;
+      const begin = async () => {
+        own = await kit.db.connect();
+        return own.query('BEGIN').then(() => own);
+      };
+      kit.runtime.limits.idleMs = 20;
+      await run(begin, (client) => insert('a', client).then(() => add('a')));
+      await vi.waitUntil(() => kit.sent.length > 0, 30_000);
+      await own.query('COMMIT').finally(() => own.release());
+      expect(kit.sent).toEqual(['a']);
+    });
+
+    it.each([
+      [false, ['a']],
+      [true, []],
+    ])(
+      'by taking the release of an open transaction for a rollback only if it is broken: %s',
+      async (isBroken, sent) => {
+        const db = openPool({ max: 1 });
+        const own = await db.connect();
+        await own.query('BEGIN');
+        await scope(() => insert('a', own).then(() => add('a')), { inTransaction: true });
+        own.release(isBroken);
+        await db.query('ROLLBACK');
+        expect(await kit.state()).toEqual({ ...nothing, sent });
+      },
+    );
+  });
+
+  it('makes no further write after one that the backstop has lost', async () => {
+    const work = async (db) => {
+      await insert('a', db);
+      await vi.waitUntil(() => errors.mock.calls.length > 0, 30_000);
+      await insert('b');
+    };
+    const db = openPool({ max: 1 });
+    db.on('connect', (client) => {
+      const query = client.query.bind(client);
+      client.query = (text, ...rest) =>
+        query(text === 'COMMIT' ? 'SELECT pg_terminate_backend(pg_backend_pid())' : text, ...rest);
+    });
+    await expect(scope(() => work(db), { idleMs: 1 })).rejects.toMatchObject({ code: '57P01' });
+    expect(await kit.state()).toEqual(nothing);
   });
 
   describe('nests', () => {
@@ -436,7 +555,7 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       await scope(async () => {
         await insert('a');
         await scope(() => insert('b'));
-        expect(await kit.state()).toEqual(nothing);
+        expect(await kit.state()).toEqual({ ...nothing, items: ['a'] });
         await scope(() => add('b'), { stage: 'outbox-only' });
         await add('a');
       });

@@ -105,15 +105,42 @@ export function describeQuiet(
       expect(earlyCommits()).toBe(0);
     });
 
-    it('holds back all writes on PostgreSQL, and elsewhere the last', async () => {
+    it('holds back only the last write', async () => {
       await scope(async () => {
         for (const id of ['a', 'b', 'c']) await (queries.save ?? queries.insert)(id);
-        expect(await items()).toEqual(isPostgres ? [] : ['a', 'b']);
+        expect(await items()).toEqual(['a', 'b']);
         await publish('c');
       });
       expect(await state()).toEqual({ items: ['a', 'b', 'c'], stored: ['c'], sent: ['c'] });
       expect(earlyCommits()).toBe(0);
     });
+
+    it.runIf(isPostgres)(
+      'gives a write the error of its deferred constraint, and lets its triggers count on the deferral',
+      async () => {
+        await database.query(`
+        CREATE SEQUENCE attempts;
+        ALTER TABLE parts ADD CONSTRAINT item FOREIGN KEY (item_id) REFERENCES items INITIALLY DEFERRED;
+        CREATE FUNCTION add_part() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          INSERT INTO parts VALUES (nextval('attempts'), CASE NEW.id WHEN 'x' THEN 'none' ELSE NEW.id END); RETURN NEW; END $$;
+        CREATE TRIGGER add_part BEFORE INSERT ON items FOR EACH ROW EXECUTE FUNCTION add_part()`);
+        onTestFinished(() =>
+          database.query(
+            'DROP FUNCTION add_part CASCADE; DROP SEQUENCE attempts; ALTER TABLE parts DROP CONSTRAINT item',
+          ),
+        );
+        const violate = () =>
+          Promise.resolve(queries.insert('x')).then(ignore, (error) => `${error.name} ${error.code}`);
+        const legacy = await violate();
+        await scope(async () => {
+          expect(await violate()).toBe(legacy);
+          await queries.insert('a');
+          await publish('a');
+        });
+        expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a'] });
+        expect(await database.rows('parts')).toMatchObject([{ id: '3' }]);
+      },
+    );
 
     it("stores a message that follows the code's own transaction in that transaction", async () => {
       await scope(async () => {
@@ -289,18 +316,28 @@ export function describeQuiet(
       expect(await state()).toEqual({ ...nothing, stored: ['a'] });
     });
 
-    it('keeps the writes and sends at either stage if the row cannot be stored', async () => {
+    it.runIf(engine === 'mongodb')('fails, and sends nothing, if the row has taken the write with it', async () => {
       vi.spyOn(console, 'error').mockImplementation(ignore);
-      const before = countOf(runtime, 'unstored_messages', 'store-failed');
-      await withoutOutbox(async () => {
-        await scope(async () => [await queries.insert('a'), await publish('a')]);
-        await scope(async () => [await transaction((insert) => insert('b')), await publish('b')], {
-          stage: 'outbox-only',
-        });
-      });
-      expect(await state()).toEqual({ items: ['a', 'b'], stored: [], sent: ['a', 'b'] });
-      expect(countOf(runtime, 'unstored_messages', 'store-failed')).toBe(before + 2);
+      const work = async () => [await queries.insert('a'), await publish('a')];
+      await expect(withoutOutbox(() => scope(work))).rejects.toMatchObject({ code: 121 });
+      expect(await state()).toEqual(nothing);
     });
+
+    it.skipIf(engine === 'mongodb')(
+      'keeps the writes and sends at either stage if the row cannot be stored',
+      async () => {
+        vi.spyOn(console, 'error').mockImplementation(ignore);
+        const before = countOf(runtime, 'unstored_messages', 'store-failed');
+        await withoutOutbox(async () => {
+          await scope(async () => [await queries.insert('a'), await publish('a')]);
+          await scope(async () => [await transaction((insert) => insert('b')), await publish('b')], {
+            stage: 'outbox-only',
+          });
+        });
+        expect(await state()).toEqual({ items: ['a', 'b'], stored: [], sent: ['a', 'b'] });
+        expect(countOf(runtime, 'unstored_messages', 'store-failed')).toBe(before + 2);
+      },
+    );
 
     it.skipIf(engine === 'mongodb')('leaves neither write nor message, and fails, if its connection dies', async () => {
       for (const method of ['error', 'log'] as const) vi.spyOn(console, method).mockImplementation(ignore);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { failure, ignore, times, useJoinedPool } from '../drivers/joined-kit.js';
 import { describeQuiet } from '../drivers/quiet-table.js';
 import { drizzle } from '../drivers/stacks/drizzle.js';
@@ -74,6 +74,34 @@ describe.skipIf(!postgres.available)('a quiet scope on PostgreSQL', () => {
       setImmediate(() => kit.publish('a'));
     }, quiet);
     expect([await kit.database.query(together), kit.earlyCommits()]).toEqual([[{ id: 'a' }], 0]);
+  });
+});
+
+describe.skipIf(!postgres.available)('a quiet scope with a timeout of Knex', () => {
+  const kit = useJoinedPool({ orm: 'knex', engine: 'postgresql', url: postgres.url }, ({ runtime, database }) => {
+    const db = runtime.join(runtime.load('knex')({ client: 'pg', connection: database.url }));
+    return { db, close: () => db.destroy() };
+  });
+
+  it.each([
+    [true, []],
+    [false, [{ id: 'late', item_id: null }]],
+  ])('goes on at once, and leaves of the write what the code left, with cancel: %s', async (cancel, parts) => {
+    const other = new (kit.runtime.load('pg').Client)({ connectionString: kit.database.url });
+    await other.connect();
+    await other.query('BEGIN; LOCK parts');
+    const waiting = "SELECT 1 FROM pg_locks WHERE NOT granted AND relation = 'parts'::regclass";
+    const work = async () => {
+      await kit.db('items').insert({ id: 'a' });
+      await kit.runtime.commitSoFar();
+      await expect(kit.db('parts').insert({ id: 'late' }).timeout(500, { cancel })).rejects.toThrow('timeout');
+      kit.publish('a');
+    };
+    await kit.scope(work, quiet);
+    await kit.expectOnly('a');
+    await other.query('ROLLBACK').finally(() => other.end());
+    await vi.waitFor(async () => expect(await kit.database.query(waiting)).toEqual([]), 30_000);
+    await vi.waitFor(async () => expect(await kit.database.rows('parts')).toEqual(parts), 30_000);
   });
 });
 
@@ -165,6 +193,16 @@ describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
     const events = [{ type: 'rarely.read', transport: 'test', destinations: ['items'] }];
     for (const id of ['a', 'b']) await kit.scope(work(id), { ...quiet, events });
     expect(kit.earlyCommits()).toBe(1);
+  });
+
+  it('leaves the locks of a write that reads rows as they are', async () => {
+    const db = kit.runtime.load('mysql2/promise').createPool({ uri: kit.database.url });
+    const events = [{ type: 'item.copied', transport: 'test', destinations: ['items'] }];
+    const work = async () => {
+      await kit.db.query('INSERT INTO parts (id) SELECT id FROM items');
+      await expect(db.query('SELECT id FROM items FOR UPDATE NOWAIT')).rejects.toMatchObject({ errno: 1205 });
+    };
+    await kit.scope(work, { ...quiet, events }).finally(() => db.end());
   });
 
   it('does not commit a transaction that a test has begun on the pool', async () => {

@@ -148,6 +148,11 @@ function sendInPlace(
     try {
       late.resolve(send(callback === null ? liveArgs : [...liveArgs.slice(0, -1), onAnswer], onSent));
     } catch (error) {
+      // Only code that was not async throws at once. Nothing awaits its promise, so the scope has to throw the error.
+      if (call.isBlock === true && bus.isSynchronous === true && !isFirst) {
+        late.resolve(result);
+        throw error;
+      }
       onSent?.fail?.();
       void late.withdraw().then(() => reject(error));
     }

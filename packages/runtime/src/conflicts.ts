@@ -26,6 +26,11 @@ export function hasCode(error: unknown, codes: RegExp, numericCode = NaN, depth 
   );
 }
 
+/** Whether a SQL driver's error is the database's answer, and not a timeout or a lost connection. */
+export function isFromServer(error: unknown): boolean {
+  return Boolean(propertyOf(error, 'severity') ?? propertyOf(error, 'sqlState'));
+}
+
 /** MongoDB refuses the second of two deliveries at once. So may MySQL with three, and PostgreSQL above READ COMMITTED. */
 export function isCopyAtOnce(error: unknown): boolean {
   return isConflict(error) || propertyOf(error, 'code') === 11000;

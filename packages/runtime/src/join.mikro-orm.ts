@@ -1,4 +1,5 @@
 import { hasMethod, propertyOf } from './driver-types.js';
+import { client } from './pool/client.js';
 import { isWriting } from './pool/joined-scope.js';
 import { joinKnex } from './pool/knex-client.js';
 import { isJoinable, joined, requireMember } from './pool/pool.js';
@@ -28,7 +29,7 @@ export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
   requireMember(hasMethod(connection, 'getKnex'), 'getKnex');
   joinKnex((connection as { getKnex(): unknown }).getKnex());
   joinReplicas((manager as { getDriver(): Driver }).getDriver());
-  joinFlushes(connection as Connection);
+  if (client.dialect === 'mysql') joinFlushes(connection as Connection);
   return orm;
 }
 
@@ -41,8 +42,8 @@ function joinReplicas(driver: Driver): void {
 }
 
 /**
- * MikroORM opens a transaction for each flush, and a quiet scope commits before a transaction. So in such a scope, a flush
- * that writes one row runs without one: its statement is atomic by itself.
+ * MikroORM opens a transaction for each flush. On MySQL that has a snapshot, so a quiet scope could not hold it across a read.
+ * In such a scope, a flush that writes one row runs without one: its statement is atomic by itself.
  */
 function joinFlushes(connection: Connection): void {
   if (joined.has(connection) || !hasMethod(connection, 'transactional')) return;

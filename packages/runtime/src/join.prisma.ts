@@ -6,7 +6,7 @@ import { currentScope } from './pool/joined-scope.js';
 import { OuterTransaction } from './pool/outer-transaction.js';
 import { ignore, joined } from './pool/pool.js';
 import type { Connection, Loan, Pool, PoolScope, Statement } from './pool/pool.js';
-import { internalsOf, statementOf } from './pool/prisma-client.js';
+import { internalsOf, statementOf, throwForModel } from './pool/prisma-client.js';
 import type { Descriptor, Internals, Request, StartOptions } from './pool/prisma-client.js';
 import { joinReplicas } from './pool/prisma-replicas.js';
 import { processWide } from './process-wide.js';
@@ -141,7 +141,8 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   private runIn(lease: Loan<PrismaConnection>, request: Request): Promise<unknown> {
-    return lease.run(statementOf(request, this.dialect), (connection) => connection.request(request));
+    const running = lease.run(statementOf(request, this.dialect), (connection) => connection.request(request));
+    return request.modelName === undefined ? running : running.catch(throwForModel);
   }
 
   private outerOf(transaction: Descriptor): OuterTransaction {
@@ -176,7 +177,10 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   private async close(lease: Loan<PrismaConnection>, kind: 'commit' | 'rollBack'): Promise<void> {
-    await lease.run({ kind }, (connection) => connection[kind]()).finally(() => lease.release(false));
+    await lease
+      .run({ kind }, (connection) => connection[kind]())
+      .catch(throwForModel)
+      .finally(() => lease.release(false));
   }
 
   async start(headers: object, options: StartOptions): Promise<unknown> {

@@ -33,7 +33,7 @@ export function joinPool<DataSource>(dataSource: DataSource): DataSource {
   };
   driver.obtainSlaveConnection = () => (isWriting() ? driver.obtainMasterConnection() : replica());
   joined.add(driver);
-  joinSaves(dataSource);
+  if (client.dialect === 'mysql') joinSaves(dataSource);
   activate();
   // The rows are stored below TypeORM, so a relay in this process hears of them from here.
   const wakeOthers = joins.afterStore?.bind(joins);

@@ -12,7 +12,7 @@ export interface QuietMessage extends Deferred {
   readonly isAlwaysSent?: boolean;
   /** A call of `afterCommit`. */
   readonly isCall?: boolean;
-  /** Set if the code gets the client's own result. `run` then passes that on, and never throws. */
+  /** Set if the code gets the client's own result. `run` then passes that on, and throws only an error that no code can wait for. */
   readonly caller?: Caller;
   run(onSent?: OnSent, withdraw?: () => Promise<void>): unknown;
 }

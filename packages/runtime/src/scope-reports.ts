@@ -2,18 +2,17 @@ import { addToCounter } from './scope-metrics.js';
 
 /** Why a scope commits before its work has ended. */
 const earlyReasons = {
-  isolation: 'a transaction in it has an isolation level or access mode of its own',
+  isolation: 'an isolation level or access mode does not let its transaction go on',
   lock: "it uses a lock of the database's session",
   session: 'a stream, cursor or LISTEN needs a connection of its own',
   setting: 'a setting of its connection cannot be read, or was made for another borrower',
-  statement: 'one of its statements cannot run in a transaction, or may end it',
+  statement: 'one of its statements cannot share its transaction, or may end it',
   connection: 'it also uses a connection or transaction that is not its own',
   inbox: 'a handler that the subscriber calls commits before its own work has ended',
   idle: "it sent no statement for too long; raise 'idleMs' if it waits for a slow call",
-  transaction: 'a transaction of its work began after an earlier write',
-  contention: "a statement had to wait for another transaction's lock",
+  timeout: 'a read after its write has a timeout in the client',
   clock: 'a statement reads the time, which stands still in a transaction',
-  length: 'its transaction had too many statements',
+  length: 'its transaction had too many reads',
 } as const;
 
 export type EarlyReason = keyof typeof earlyReasons;

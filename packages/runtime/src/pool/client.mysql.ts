@@ -147,7 +147,9 @@ function settler(resolve: (results: unknown[]) => void, reject: (error: unknown)
 }
 
 function send(route: Route<Raw>, like: Raw, name: Method, args: readonly unknown[]): unknown {
-  const statement = classify(textOf(args[0]), undefined, 'mysql');
+  const mayTimeOut =
+    typeof args[0] === 'object' && Boolean(propertyOf(args[0], 'timeout') ?? propertyOf(args[0], '_timeout'));
+  const statement = { ...classify(textOf(args[0]), undefined, 'mysql'), mayTimeOut };
   const run = (sendTo: (raw: Raw) => Promise<unknown[]>): Promise<unknown[]> =>
     route(statement, sendTo).then((answer) =>
       isAnswer(answer) ? [{ affectedRows: 0, insertId: 0, warningStatus: 0 }] : answer,
@@ -264,7 +266,10 @@ function joinOne(given: object, database: object): object {
       (error: unknown) => process.nextTick(callback, error),
     );
   };
-  target.releaseConnection = (connection): void =>
-    void (releaseStandIn(connection, false) || releaseConnection(connection));
+  target.releaseConnection = (connection): void => {
+    if (releaseStandIn(connection, false)) return;
+    pool.noteRelease(connection, false);
+    releaseConnection(connection);
+  };
   return target;
 }

@@ -22,14 +22,17 @@ type Callback = (error: unknown, client?: Raw, release?: (error?: unknown) => vo
 interface DriverPool {
   connect(callback?: Callback): Promise<Raw> | undefined;
   emit?(event: string, ...args: unknown[]): unknown;
-  on?(event: string, listener: (error: unknown) => void): unknown;
+  on?(event: string, listener: (error: unknown, client: Raw) => void): unknown;
   listenerCount?(event: string): number;
 }
 
+const longestTimerMs = 2 ** 31 - 1;
+
 export const client: Client<Raw> = {
   dialect: 'postgresql',
-  async query(raw, statement, values) {
-    const answer = await (raw.query(statement, values) as Promise<{
+  async query(raw, statement, values, isPatient) {
+    const query = isPatient === true ? { text: statement, query_timeout: longestTimerMs } : statement;
+    const answer = await (raw.query(query, values) as Promise<{
       rows?: unknown[];
       rowCount?: number;
       command: string;
@@ -40,12 +43,12 @@ export const client: Client<Raw> = {
   watch(raw, watch) {
     const query = raw.query.bind(raw);
     const route = watch.routeTo({ query });
-    raw.query = (...args) => (watch.passes(textOf(args[0])) ? query(...bindCallback(args)) : send(route, args));
+    raw.query = (...args) => (watch.passes(textOf(args[0])) ? query(...bindCallback(args)) : send(route, raw, args));
     return { query };
   },
   standIn: (raw, route, lease) =>
     overlay(raw, {
-      query: (...args: unknown[]) => send(route, args),
+      query: (...args: unknown[]) => send(route, raw, args),
       release: (error?: unknown) => lease.release(Boolean(error)),
       end: () => Promise.resolve(lease.release(true)),
       getTransactionStatus: () => ((lease.isInTransaction ?? raw.getTransactionStatus?.() !== 'I') ? 'T' : 'I'),
@@ -57,14 +60,16 @@ function textOf(config: unknown): string {
   return typeof text === 'string' ? text : '';
 }
 
-function send(route: Route<Raw>, [config, ...rest]: readonly unknown[]): unknown {
+function send(route: Route<Raw>, like: Raw, [config, ...rest]: readonly unknown[]): unknown {
   if (hasMethod(config, 'submit')) return submit(route, config as Submittable, rest);
   const callback = [...rest, propertyOf(config, 'callback')].find((each) => typeof each === 'function');
   const values = rest.find((each) => typeof each !== 'function');
   // pg writes the callback into the config, so it gets one of its own.
   const given: unknown = typeof config === 'object' ? Object.create(config, { callback: { writable: true } }) : config;
   const statement = classify(textOf(config), values ?? propertyOf(config, 'values'), 'postgresql');
-  const result = route(statement, async (raw) => await raw.query(given, values)).then((answer) =>
+  const timed = hasTimeout(config) || hasTimeout(propertyOf(like, 'connectionParameters'));
+  const described = timed ? { ...statement, mayTimeOut: true } : statement;
+  const result = route(described, async (raw) => await raw.query(given, values)).then((answer) =>
     isAnswer(answer) ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer,
   );
   if (typeof callback !== 'function') return result;
@@ -73,6 +78,10 @@ function send(route: Route<Raw>, [config, ...rest]: readonly unknown[]): unknown
     (error: unknown) => process.nextTick(callback, error),
   );
   return undefined;
+}
+
+function hasTimeout(settings: unknown): boolean {
+  return typeof settings === 'object' && Boolean(propertyOf(settings, 'query_timeout'));
 }
 
 /** A cursor, a stream or a COPY. */
@@ -111,6 +120,7 @@ export function joinDriverPool(given: unknown): void {
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });
   settleBefore(target, 'end', pool);
+  target.on?.('release', (error, raw) => pool.noteRelease(raw, Boolean(error)));
   if (recovery.hooks !== null) target.on?.('error', (error) => onIdleError(target, error));
   methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();

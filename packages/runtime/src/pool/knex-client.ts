@@ -5,12 +5,13 @@ import { client } from './client.js';
 import type { Raw } from './client.js';
 import { settleBefore } from './closing.js';
 import { ignore, isJoinable, joined, requireMember } from './pool.js';
-import { releaseStandIn, SqlPool } from './sql-pool.js';
+import { noteTimeout, releaseStandIn, SqlPool } from './sql-pool.js';
 
 interface KnexClient {
   readonly pool?: { _executeEventHandlers?(event: string, ...args: unknown[]): void };
   acquireConnection(): Promise<Raw>;
   releaseConnection(connection: Raw): Promise<unknown>;
+  query: (this: KnexClient, connection: Raw, query: unknown) => unknown;
 }
 
 /** Knex's pool discards a connection that has this property. */
@@ -50,4 +51,15 @@ export function joinKnex(knex: unknown): void {
   methods.acquireConnection = () => pool.borrow() ?? outside<Promise<Raw>>(acquire).then((raw) => pool.watch(raw));
   methods.releaseConnection = (connection) =>
     releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
+  watchTimeouts(target);
+}
+
+/** Knex keeps the time of `.timeout()` itself, so the driver never sees that option. */
+function watchTimeouts(target: KnexClient): void {
+  const own = Object.prototype.hasOwnProperty.call(target, 'query') ? target.query : null;
+  target.query = function (connection, query) {
+    if (typeof query === 'object' && Boolean(propertyOf(query, 'timeout'))) noteTimeout(connection);
+    // A tracer may replace the method on the prototype later.
+    return (own ?? (Object.getPrototypeOf(target) as KnexClient).query).call(this, connection, query);
+  };
 }

@@ -260,7 +260,7 @@ function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]
     return twin.run(outer, command);
   };
   if (name === 'find' || name === 'aggregate') return aroundReads(sendOn(twin.session), (read) => run('read', read));
-  if (!reads.test(name)) twin.noteWrite(collection, sendOn);
+  if (!reads.test(name)) twin.noteWrite(collection);
   return run(reads.test(name) ? 'read' : 'write', () => sendOn(twin.session));
 }
 
@@ -295,12 +295,30 @@ function openQuietCursor(call: Call, send: (args: unknown[]) => unknown): unknow
 
 const unaffected: Statement = { kind: 'read', isUnaffected: true };
 
+const plainOperators = /^\$(?:eq|ne|gte?|lte?|n?in|and|or|exists)$/;
+
+/** True for a read that only compares fields with values, and has no time limit. Only a lost connection lets that fail. */
+function isLookup({ name, args, pool }: Call): boolean {
+  const at = optionsIndexOf(name);
+  const isLimited = (options: unknown): boolean =>
+    ['maxTimeMS', 'timeoutMS', 'signal', 'hint'].some((each) => Boolean(propertyOf(options, each)));
+  return !isLimited(args[at]) && !isLimited(propertyOf(pool.database, 'options')) && isPlain(args[at - 1]);
+}
+
+function isPlain(filter: unknown): boolean {
+  if (Array.isArray(filter)) return filter.every(isPlain);
+  if (typeof filter !== 'object' || filter === null || '_bsontype' in filter || ArrayBuffer.isView(filter)) return true;
+  const isAllowed = (key: string): boolean => !key.startsWith('$') || plainOperators.test(key);
+  return Object.entries(filter).every(([key, value]) => isAllowed(key) && isPlain(value));
+}
+
 function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
   const { scope, name, args, collection } = call;
   const isRead = reads.test(name);
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
-  const statement: Statement = name.startsWith('execute') ? { kind: 'apart' } : { kind: isRead ? 'read' : 'write' };
+  const write: Statement = { kind: name.startsWith('execute') ? 'apart' : 'write' };
+  const statement: Statement = isRead ? { kind: 'read', mayAbort: !isLookup(call) } : write;
   return runInScope(call, statement, (session) => {
     if (!isRead) written.set(scope, new Set([collection]));
     return send(session === null ? [...args] : withSession(call, session));

@@ -78,7 +78,6 @@ export class Twin {
   private readonly collections = new Set<string>();
   private hasFailed = false;
   private outer: OuterTransaction | null = null;
-  private readonly writes: ((session: Transaction) => unknown)[] = [];
 
   private readonly scope: PoolScope;
   private readonly pool: Pool<SessionConnection>;
@@ -93,9 +92,8 @@ export class Twin {
     this.begun = scope.meet({ kind: 'begin' }, pool, null);
   }
 
-  noteWrite(collection: string, send: (session: Transaction) => unknown): void {
+  noteWrite(collection: string): void {
     this.collections.add(collection);
-    this.writes.push(send);
   }
 
   async run(outer: OuterTransaction, command: () => unknown): Promise<unknown> {
@@ -110,21 +108,14 @@ export class Twin {
 
   /** The commit is a real one after an error, which it has to report, and if a message waits for it. */
   async commit(): Promise<void> {
-    const { scope, session, writes } = this;
+    const { scope, session, collections } = this;
     const mayWait =
-      !this.hasFailed && writes.length > 0 && this.outer?.hasFollowers === false && currentScope() === scope;
+      !this.hasFailed && collections.size > 0 && this.outer?.hasFollowers === false && currentScope() === scope;
     const lease = mayWait ? scope.borrow(this.pool)?.lease : undefined;
     if (lease === undefined) return session.commitTransaction().then(() => this.end());
-    let isWritten = true;
-    // The scope sends a write a second time if an error has aborted its transaction.
-    const write = async ({ handle }: SessionConnection): Promise<void> => {
-      for (const send of isWritten ? [] : writes) await send(handle);
-      isWritten = false;
-      written.set(scope, this.collections);
-    };
     try {
       await lease.run({ kind: 'begin' }, (connection) => Promise.resolve(connection.adopt(session)));
-      await lease.run({ kind: 'write' }, write);
+      await lease.run({ kind: 'write' }, () => Promise.resolve(written.set(scope, collections)));
       await lease.run({ kind: 'commit' }, (connection) => connection.commit());
       await this.outer?.run({ kind: 'commit' }, () => Promise.resolve());
     } finally {

@@ -14,12 +14,16 @@ export interface Follower {
   /** Never rejects. */
   afterCommit?(): Promise<void>;
   afterRollBack?(): void;
+  /** Called if the code seems to end the transaction neither way. It may still do so. */
+  whenLeftOpen?(): void;
 }
 
 /** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
 export class OuterTransaction {
   isOpen = true;
   private readonly log = new SavepointLog<Follower>();
+  private running = 0;
+  private timer: ReturnType<typeof setTimeout> | null = null;
 
   readonly pool: Pool;
   readonly handle: Handle;
@@ -35,6 +39,23 @@ export class OuterTransaction {
 
   follow(follower: Follower): void {
     this.log.entries.push(follower);
+    if (follower.whenLeftOpen !== undefined) this.watchForPause();
+  }
+
+  leaveOpen(): void {
+    this.stopTimer();
+    if (this.isOpen) for (const follower of this.log.entries.slice()) follower.whenLeftOpen?.();
+  }
+
+  private watchForPause(): void {
+    this.stopTimer();
+    const isAwaited = this.log.entries.some((follower) => follower.whenLeftOpen !== undefined);
+    if (isAwaited && this.running === 0) this.timer = outside(() => setTimeout(() => this.leaveOpen(), limits.idleMs));
+  }
+
+  private stopTimer(): void {
+    if (this.timer !== null) clearTimeout(this.timer);
+    this.timer = null;
   }
 
   /** Notes in the trace that messages have their rows here. A crash pass reads those at once, since a test may never commit. */
@@ -55,18 +76,24 @@ export class OuterTransaction {
     send: () => Promise<T>,
     isCommitted: (result: T) => boolean = () => true,
   ): Promise<T> {
+    this.stopTimer();
     if (kind === 'commit') return this.commit(send, isCommitted);
     if (kind === 'rollBack') this.isOpen = false;
     if (kind === 'rollBack' || kind === 'rollBackTo')
       for (const each of this.log.rollBack(name)) each.afterRollBack?.();
     if (kind === 'savepoint') this.log.setSavepoint(name ?? '');
-    return send();
+    this.running += 1;
+    try {
+      return await send();
+    } finally {
+      this.running -= 1;
+      this.watchForPause();
+    }
   }
 
   private async commit<T>(send: () => Promise<T>, isCommitted: (result: T) => boolean): Promise<T> {
     for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
-    const result = await send();
-    this.isOpen = false;
+    const result = await send().finally(() => (this.isOpen = false));
     const followers = this.log.rollBack();
     if (isCommitted(result) && followers.length > 0) await outside(() => runAfterCommit(followers));
     return result;

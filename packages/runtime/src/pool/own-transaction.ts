@@ -1,9 +1,12 @@
-import { isConflict } from '../conflicts.js';
+import { hasCode, isConflict } from '../conflicts.js';
 import type { QuietMessage } from '../scope-quiet.js';
 import { OuterTransaction } from './outer-transaction.js';
+import { ignore } from './pool.js';
 import type { Connection, Send, Statement } from './pool.js';
 import { isWrite } from './quiet-transaction.js';
 import type { SharedConnection } from './shared-connection.js';
+
+const inFailedTransaction = /^25P02$/;
 
 /**
  * A transaction that the work opens in a quiet scope. It is a real one, and has the scope's connection to itself. Only its
@@ -14,7 +17,7 @@ export class OwnTransaction<Real extends Connection> {
   holder: object | null;
   /** Published inside it. They are sent after it has ended, unless a rollback has undone what they announce. */
   messages: QuietMessage[] = [];
-  readonly writes: Send<Real, unknown>[] = [];
+  hasWritten = false;
   /** The values from before its local settings. */
   readonly settings = new Map<string, string>();
   /** Lets other scopes, and the messages, follow its savepoints. */
@@ -23,9 +26,8 @@ export class OwnTransaction<Real extends Connection> {
   hasForeignWrite = false;
   /** It has left something in the session, or another scope waits for its commit. */
   needsRealCommit = false;
-  /** The database has ended it after an error. MySQL does so only after a deadlock. */
-  isAborted = false;
   private hasFailed = false;
+  private hasConflict = false;
   private hasRead = false;
   private modes: string;
 
@@ -54,11 +56,30 @@ export class OwnTransaction<Real extends Connection> {
     return !this.needsRealCommit && !(this.shared.pool.dialect === 'postgresql' && this.modes.includes('serializable'));
   }
 
-  add(message: QuietMessage): void {
+  /** Whether the database has ended it after an error. An error of the client, such as Prisma's for a missing row, ends nothing. */
+  async isAborted(): Promise<boolean> {
+    const { dialect } = this.shared.pool;
+    if (!this.hasFailed) return false;
+    if (dialect !== 'postgresql') return dialect === 'mongodb' || this.hasConflict;
+    try {
+      await (await this.shared.connect()).sql?.select('SELECT 1', []);
+      return false;
+    } catch (error) {
+      if (hasCode(error, inFailedTransaction)) return true;
+      throw error;
+    }
+  }
+
+  /** `send` is called with the messages if the code never ends the transaction. */
+  add(message: QuietMessage, send: (messages: readonly QuietMessage[]) => void): void {
     this.messages.push(message);
     // A message before the first write, or after an error, does not announce a write of this transaction.
-    if (this.writes.length === 0 || this.hasFailed || this.hasForeignWrite) return;
-    this.outer.follow({ afterRollBack: () => (this.messages = this.messages.filter((each) => each !== message)) });
+    const announcesWrite = this.hasWritten && !this.hasFailed && !this.hasForeignWrite;
+    const drop = (): void => void (this.messages = this.messages.filter((each) => each !== message));
+    this.outer.follow({
+      afterRollBack: announcesWrite ? drop : ignore,
+      whenLeftOpen: () => send(this.messages.splice(0)),
+    });
   }
 
   async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
@@ -71,13 +92,13 @@ export class OwnTransaction<Real extends Connection> {
       const connection = await shared.connect();
       const result = await this.outer.run(statement, () => send(connection));
       if (kind === 'level') this.modes += ` ${modes}`;
-      if (kind === 'rollBackTo') [this.hasFailed, this.isAborted] = [false, false];
-      if (isWrite(statement)) this.writes.push(send);
+      if (kind === 'rollBackTo') [this.hasFailed, this.hasConflict] = [false, false];
+      this.hasWritten ||= isWrite(statement);
       this.hasRead ||= kind === 'read' || statement.isCall === true;
       return result;
     } catch (error) {
       this.hasFailed = true;
-      this.isAborted ||= shared.pool.dialect !== 'mysql' || isConflict(error);
+      this.hasConflict ||= isConflict(error);
       throw error;
     }
   }

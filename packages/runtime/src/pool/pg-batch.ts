@@ -5,6 +5,8 @@ import type { Batched } from './pool.js';
 /** The part of pg's protocol that pg-cursor uses, too. */
 interface Protocol {
   readonly stream: { cork?(): void; uncork?(): void };
+  /** Before pg 8.2, all messages are built in this one buffer, so none of them may wait in a corked stream. */
+  readonly writer?: unknown;
   parse(query: { readonly text: string }): void;
   bind(config: { readonly values: readonly unknown[] }): void;
   execute(config: object): void;
@@ -25,14 +27,15 @@ export function sendBatch(client: { query(query: object): unknown }, statements:
       // pg and tracers replace this callback with one of their own.
       callback: (error: Error | null): void => (error === null ? resolve(answer) : reject(error)),
       submit(protocol: Protocol): void {
-        protocol.stream.cork?.();
+        const stream = protocol.writer === undefined ? protocol.stream : {};
+        stream.cork?.();
         for (const { text, values } of statements) {
           protocol.parse({ text });
           protocol.bind({ values });
           protocol.execute({});
         }
         protocol.sync();
-        protocol.stream.uncork?.();
+        stream.uncork?.();
       },
       handleCommandComplete: ({ text }: { readonly text: string }): void => void (answer = text),
       handleDataRow: ignore,

@@ -20,8 +20,8 @@ export interface Pool<Real extends Connection = Connection> {
 export interface Connection {
   readonly handle: Handle;
   begin(isReadCommitted: boolean): Promise<unknown>;
-  /** Rejects unless the database has committed. */
-  commit(): Promise<unknown>;
+  /** Rejects unless the database has committed. If it `isPatient`, the client's timeout does not apply. */
+  commit(isPatient?: boolean): Promise<unknown>;
   rollBack(): Promise<unknown>;
   /** Returns what runs statements and commits in one round trip, or null if the client cannot do that now. */
   findBatchCommit?(): ((statements: readonly Batched[]) => Promise<unknown>) | null;
@@ -110,6 +110,12 @@ export interface Statement {
   readonly callsBuiltIns?: boolean;
   /** True if it returns or compares PostgreSQL's `now()`, which is the start of the transaction. */
   readonly readsClock?: boolean;
+  /** True if the client may stop waiting for it, by the statement's option or by the pool's. */
+  readonly mayTimeOut?: boolean;
+  /** On MongoDB: a read that the server may reject, which would end the transaction. */
+  readonly mayAbort?: boolean;
+  /** On MySQL: a write with a subquery or a join. */
+  readonly readsRows?: boolean;
   /** On MongoDB: a read of a collection that a quiet scope has not written. It runs without the transaction. */
   readonly isUnaffected?: boolean;
 }
@@ -140,12 +146,11 @@ export const joined = processWide('joined', new WeakSet<object>());
 export const limits = {
   /** A quiet scope commits when this many timers of 1 ms have passed without a statement. */
   idleTicks: 10,
-  /** The most writes and other statements in one transaction of a quiet scope. */
-  writes: 8,
-  statements: 100,
+  /** The most reads after the write that a quiet scope holds. */
+  reads: 100,
   /** After this many transactions without a read, a quiet scope on MySQL begins at the session's own level. */
   readlessScopes: 500,
-  /** Without a statement for this long, a scope commits early. Its option `idleMs` replaces it. */
+  /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and a transaction counts as left open. */
   idleMs: 5_000,
   /** A statement waits for another transaction of its scope until that has paused for this long. */
   pauseMs: 10,

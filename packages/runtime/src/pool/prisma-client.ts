@@ -1,3 +1,4 @@
+import { hasCode } from '../conflicts.js';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { isJoinable, requireMember } from './pool.js';
 import type { Statement } from './pool.js';
@@ -50,6 +51,14 @@ export function internalsOf(given: unknown): Internals | null {
   requireMember(typeof client._activeProvider === 'string', '_activeProvider');
   requireMember(hasMethod(client.$queryRawUnsafe('SELECT 1'), 'requestTransaction'), 'requestTransaction');
   return client;
+}
+
+/** A scope checks deferred constraints by a raw statement. Throws its error with the code that the model's own call would have had. */
+export function throwForModel(error: unknown): never {
+  const isOfRawStatement = propertyOf(error, 'code') === 'P2010';
+  if (isOfRawStatement && hasCode(error, /^23503$/)) Reflect.set(error as object, 'code', 'P2003');
+  if (isOfRawStatement && hasCode(error, /^23505$/)) Reflect.set(error as object, 'code', 'P2002');
+  throw error;
 }
 
 export function statementOf({ action, modelName, args }: Request, dialect: 'postgresql' | 'mysql'): Statement {

@@ -22,6 +22,8 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
   /** Called in a turn. Resolves to false if the transaction was rolled back. */
   endOwn(own: OwnTransaction<Real>, kind: 'commit' | 'rollBack'): Promise<boolean>;
   noteStatement(statement: Statement): void;
+  /** Throws, once, the error of a commit that no code was waiting for. */
+  throwUnseenLoss(): void;
   /** Called when a lease no longer uses the shared connection. */
   takeBack(lease: object): void;
 }
@@ -36,6 +38,9 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   private last: Promise<unknown> = Promise.resolve();
   private running = 0;
   private isReleased = false;
+  /** Ends the wait for the statement that may time out. */
+  private stopWaiting: ((error: Error) => void) | null = null;
+  private hasGivenUp = false;
   private readonly settings = new BorrowerSettings();
   private settingsAtBegin = this.settings.values;
   /** The pool's hooks have prepared the shared connection for an earlier borrower. */
@@ -80,7 +85,6 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   }
 
   private async runBeside<T>(send: Send<Real, T>): Promise<T> {
-    this.transaction.hasCancelled = true;
     const connection = await outside(() => this.shared.pool.acquire());
     return outside(() => send(connection)).finally(() => connection.release(false));
   }
@@ -110,6 +114,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     const { lender, shared } = this;
     const { kind, modes = '' } = statement;
     if (lender.own !== null) return leaves;
+    if (kind === 'write' || kind === 'begin') lender.throwUnseenLoss();
     const isForeign = isGuest || !lender.isOpen || (await shared.connect()).resumeTransaction?.() === true;
     const reason = isForeign ? 'connection' : this.reasonToLeave(statement);
     if (reason !== null) {
@@ -119,7 +124,8 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     }
     if (kind === 'commit' || kind === 'rollBack') return new Answer(kind.toUpperCase());
     if (kind === 'begin') return this.begin(statement, send);
-    if (kind !== 'level') return this.transaction.run(statement, this.inSession(statement, send));
+    if (kind !== 'level')
+      return this.transaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, send)));
     this.held.push({ modes, send });
     return new Answer('SET');
   }
@@ -140,10 +146,25 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
         : this.shared.session.run(this.settings, statement, connection.sql, () => send(connection));
   }
 
-  /** Its statements cannot give way to another transaction one by one, so the earlier writes commit first. */
+  /** After its timeout, Knex only releases the connection as broken. The scope must not go on waiting for that statement. */
+  private untilGivenUp<T>({ mayTimeOut }: Statement, send: Send<Real, T>): Send<Real, T> {
+    if (mayTimeOut !== true) return send;
+    return (connection) =>
+      new Promise((resolve, reject) => {
+        this.stopWaiting = reject;
+        send(connection).then(resolve, reject);
+        if (this.hasGivenUp) this.giveUp();
+      });
+  }
+
+  private giveUp(): void {
+    this.hasGivenUp = true;
+    this.stopWaiting?.(new Error('The connection was closed before its statement had ended.'));
+  }
+
   private async begin({ modes = '' }: Statement, send: Send<Real, unknown>): Promise<Answer> {
     const { lender, shared } = this;
-    await lender.commit(shared.pool.dialect === 'postgresql' ? 'transaction' : null);
+    await lender.commit(null);
     const connection = await shared.connect();
     const held = this.held.splice(0);
     for (const each of held) await each.send(connection);
@@ -190,6 +211,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     if (this.isReleased) return;
     this.isReleased = true;
     if (this.apart === null) this.beforeRelease();
+    if (isBroken && this.running > 0) this.giveUp();
     if (this.running === 0) this.giveBack(isBroken);
     else void this.last.then(() => this.giveBack(isBroken));
   }

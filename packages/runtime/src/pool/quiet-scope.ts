@@ -44,6 +44,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** The commit that a publish has asked for. */
   private committing: Promise<void> | null = null;
   private loss: { readonly error: unknown } | null = null;
+  /** The write was lost in a commit that no code was waiting for. */
+  private hasUnseenLoss = false;
   private readonly onCommit: (() => void)[] = [];
   private readonly turns = new Turns(() => this.onFree());
   private readonly backstop = new Backstop(() => this.onIdle());
@@ -106,7 +108,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
       this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
         commit: (reason) => this.commit(reason),
-        onAutocommit: () => (this.hasWrittenApart = true),
+        onAutocommit: (reason) => this.reportEarly(reason),
         onLoss: (error) => this.onLoss(error),
       });
     const { shared } = this.transaction;
@@ -145,10 +147,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** The code has given its connection back with a transaction open. That goes to the pool, as it always did. */
-  private abandon({ messages }: OwnTransaction<Connection>): void {
+  private abandon(own: OwnTransaction<Connection>): void {
     this.own = null;
     if (this.transaction !== null) this.transaction.shared.hasBegun = false;
-    this.sends.add(messages.map(logged), null);
+    own.outer.leaveOpen();
+    this.sends.add(own.messages.splice(0).map(logged), null);
   }
 
   private onIdle(): void {
@@ -162,6 +165,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (isFlushPoint && this.waiting.length > 0) this.requestCommit();
     if (this.committing === null && this.sends.made === null && !this.sends.hasFailure) return null;
     return this.settle().then(() => (isFlushPoint && this.isOpen ? this.sends.throwFailure() : undefined));
+  }
+
+  throwUnseenLoss(): void {
+    if (!this.hasUnseenLoss) return;
+    this.hasUnseenLoss = false;
+    throw this.loss?.error;
   }
 
   /** Resolves when the sends so far are made. */
@@ -181,6 +190,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (isWrite(statement)) this.sends.throwFailure();
     const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
     if (!isEnd && isRelated) await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? null : 'connection');
+    if (isWrite(statement)) this.throwUnseenLoss();
     await this.outer.idle;
     this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
     this.notePool(statement, pool);
@@ -214,7 +224,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.isOpen && this.isInTransaction(message.frame)) {
       // A mock has been called already, and its caller must not wait for the commit.
       message.caller?.resolve();
-      if (this.own !== null) return this.own.add(message);
+      if (this.own !== null) return this.own.add(message, (left) => this.sends.add(left.map(logged), null));
       if (current !== null) return this.follow(current, message);
     }
     this.waiting.push(message);
@@ -226,20 +236,25 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private follow(outer: OuterTransaction, message: QuietMessage): void {
     const rows = rowsOf(message);
     this.hasWrittenApart = false;
-    let stored: Stored | null = this.storedIn(outer.pool);
+    let isDue = true;
     const onFailure = (error: unknown): void => {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
-      stored = null;
-      this.sends.add([message], null);
+      if (isDue) this.sends.add([message], null);
+      isDue = false;
     };
     const traced = this.outer.isCurrentOwn ? [] : [message];
     const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
+    const send = (given: QuietMessage, where: Stored): void => {
+      if (isDue) this.sends.add([logged(given)], where);
+      isDue = false;
+    };
     const afterCommit = async (): Promise<void> => {
-      if (stored !== null) this.sends.add([logged(message)], stored);
+      send(message, this.storedIn(outer.pool));
       await this.sends.made;
     };
-    outer.follow({ afterCommit });
+    const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
+    outer.follow({ afterCommit, whenLeftOpen });
   }
 
   /** The publishes of one tick share a commit. After a synchronous one, the code goes on for longer than that. */
@@ -254,9 +269,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.committing = committing;
   }
 
-  /** Never rejects: the end of the scope reports a loss. */
+  /** Never rejects: the next write, and the end of the scope, report a loss. */
   private commitInTurn(reason: EarlyReason | null): Promise<void> {
-    return this.inTurn(() => this.commit(reason)).catch(ignore);
+    return this.inTurn(() => this.commit(reason).catch((): void => void (this.hasUnseenLoss = true)));
   }
 
   async commit(reason: EarlyReason | null): Promise<void> {
@@ -279,7 +294,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private onLoss(error: unknown): void {
     this.loss ??= { error };
-    console.error(`outbox: the commit of '${nameOf(this.scope)}' failed, so its last writes may be lost.`, error);
+    console.error(`outbox: the commit of '${nameOf(this.scope)}' failed, so its last write may be lost.`, error);
   }
 
   /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
@@ -335,12 +350,13 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const { shared } = transaction;
     const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
     try {
+      const isAborted = kind === 'commit' && (await own.isAborted());
       // After an error, PostgreSQL answers COMMIT with a rollback.
-      if (kind === 'rollBack' || (own.isAborted && shared.pool.dialect === 'postgresql')) {
+      if (kind === 'rollBack' || (isAborted && shared.pool.dialect === 'postgresql')) {
         await rollBack();
         return false;
       }
-      await own.outer.run({ kind }, () => this.commitOwn(own, transaction));
+      await own.outer.run({ kind }, () => (isAborted ? shared.commit() : this.commitOwn(own, transaction)));
       return true;
     } catch (error) {
       await rollBack();
@@ -355,7 +371,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Where it can, it leaves the transaction open for a message that follows. */
   private async commitOwn(own: OwnTransaction<Connection>, transaction: QuietTransaction<Connection>): Promise<void> {
     const { shared } = transaction;
-    if (own.writes.length === 0 || own.isAborted) return shared.commit();
+    if (!own.hasWritten) return shared.commit();
     await shared.restoreSettings(own.settings);
     if (own.canWait) return transaction.adopt(own);
     const rows = own.messages.flatMap(rowsOf);
@@ -378,6 +394,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private async finishSends(): Promise<void> {
     await this.outer.idle;
     if (this.committing !== null || this.sends.made !== null) await this.settle();
+    this.hasUnseenLoss = false;
     if (this.loss !== null) throw this.loss.error;
     this.sends.throwFailure();
   }

@@ -85,23 +85,43 @@ export class QuietSends {
       const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
       if (isRelayed || dropped.includes(message)) message.caller?.resolve();
       else if (message.caller === undefined) await this.send(message, stored);
-      else void message.run(this.onSentOf(message, stored), () => withdraw([message], stored));
+      else {
+        const failing = this.start(message, stored);
+        if (failing !== undefined) await failing;
+      }
     }
     if (failure !== null) await this.skip(skipped, stored, failure);
   }
 
+  /** Makes a send whose caller gets the outcome. */
+  private start(message: QuietMessage, stored: Stored | null): Promise<void> | undefined {
+    const onSent = this.onSentOf(message, stored);
+    try {
+      return void message.run(onSent, () => withdraw([message], stored));
+    } catch (error) {
+      return this.fail(message, stored, onSent, error);
+    }
+  }
+
   private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
-    const { mode, rows, isCall = false } = message;
     const onSent = this.onSentOf(message, stored);
     const run = async (): Promise<unknown> => await message.run(onSent);
-    const running = run().catch(async (error: unknown) => {
-      onSent?.fail?.();
-      if (mode !== 'awaited')
-        return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
-      await withdraw([message], stored);
-      this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
-    });
-    if (mode !== 'unawaited') await running;
+    const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
+    if (message.mode !== 'unawaited') await running;
+  }
+
+  private async fail(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent: OnSent | undefined,
+    error: unknown,
+  ): Promise<void> {
+    const { mode, rows, isCall = false } = message;
+    onSent?.fail?.();
+    if (mode !== 'awaited')
+      return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    await withdraw([message], stored);
+    this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
   }
 
   /** The legacy code would not have reached these messages. The first that the code awaits throws the error. */

@@ -1,10 +1,10 @@
-import { hasCode, isConflict, repeat } from '../conflicts.js';
+import { hasCode, isConflict, isFromServer, repeat } from '../conflicts.js';
 import { propertyOf } from '../driver-types.js';
 import type { EarlyReason } from '../scope-reports.js';
 import { nameOf } from '../scope.js';
 import type { Work } from './alone.js';
 import { limits } from './pool.js';
-import type { Batched, Connection, Send, Statement } from './pool.js';
+import type { Batched, Connection, Pool, Send, Statement } from './pool.js';
 import type { SharedConnection } from './shared-connection.js';
 
 /** What a transaction needs of its scope. */
@@ -12,42 +12,38 @@ export interface Committer {
   /** Stores the waiting messages and commits. Null is for a commit that the stated protection allows for. */
   commit(reason: EarlyReason | null): Promise<void>;
   /** Called when a write has had to run without the transaction. */
-  onAutocommit(): void;
-  /** Called when the database has lost writes that the code takes for committed. */
+  onAutocommit(reason: EarlyReason): void;
+  /** Called when the database has lost a write that the code takes for committed. */
   onLoss(error: unknown): void;
 }
 
-/** In one round trip: checks deferred constraints as the write's own commit did, and prepares for the next statement. */
-const keepOnPostgres = [
-  'SET CONSTRAINTS ALL IMMEDIATE',
-  'SET CONSTRAINTS ALL DEFERRED',
-  "SET LOCAL lock_timeout = '5ms'",
-  'SAVEPOINT outbox_kept',
-];
+const savepoint = 'SAVEPOINT outbox_kept';
 
-/** Errors of a statement that works only outside a transaction, and on MySQL only above READ COMMITTED. */
-const needsAutocommit = /^(?:25001|1665)$/;
+/**
+ * In one round trip: checks deferred constraints as the write's own commit did, and prepares for the next statement. The check
+ * cannot precede the write, whose triggers may count on the deferral.
+ */
+const keepOnPostgres = ['SET CONSTRAINTS ALL IMMEDIATE', savepoint];
+
+/** With a binary log of statements, MySQL refuses to begin a write at READ COMMITTED. */
+const levelIsRefused = /^1665$/;
 
 /** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
 const withoutReads = new Map<string, number>();
 
-/** A statement has succeeded, but would not have committed. */
-class Unkept extends Error {}
+/** The default isolation level of each pool on PostgreSQL. */
+const defaultLevels = new WeakMap<Pool, string>();
 
 /**
- * The writes of a quiet scope that the legacy code would have committed by now. They are never rolled back, and never wait
- * for another transaction's lock. Its methods are called one at a time.
+ * Holds one write of a quiet scope, or one transaction of the code's own, that the legacy code would have committed by now. It is
+ * never rolled back, and only reads follow it. Its methods are called one at a time.
  */
 export class QuietTransaction<Real extends Connection> {
-  /** True once the work has cancelled a statement. */
-  hasCancelled = false;
-  private writes = 0;
-  private statements = 0;
+  isOpen = false;
+  private reads = 0;
   private isReadCommitted = true;
   /** Whether a read would miss what others have committed meanwhile. */
   private hasSnapshot = false;
-  /** MongoDB has no savepoints, so after an error its writes are made again. */
-  private redo: Send<Real, unknown>[] = [];
 
   readonly shared: SharedConnection<Real>;
   private readonly scope: Committer;
@@ -57,71 +53,108 @@ export class QuietTransaction<Real extends Connection> {
     this.scope = scope;
   }
 
-  get isOpen(): boolean {
-    return this.writes > 0;
-  }
-
   /** Runs a statement that the legacy code would commit by itself. */
   async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
     if (statement.isUnaffected === true) return send(await this.shared.connect());
-    if (this.isOpen) await this.commitBefore(statement);
+    const reason = this.isOpen ? this.findReasonToCommit(statement) : 'none';
+    if (reason !== 'none') await this.scope.commit(reason === 'write' ? null : reason);
     const connection = await this.shared.connect();
-    if (!this.isOpen) return isWrite(statement) ? this.runFirst(statement, connection, send) : send(connection);
-    this.statements += 1;
-    if (this.shared.pool.dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
-    this.hasSnapshot ||= !this.isReadCommitted;
+    if (this.isOpen) return this.read(statement, connection, send);
+    if (isWrite(statement)) return this.write(statement, connection, send);
+    return statement.mayTimeOut === true ? this.sendAlone(statement, connection, send) : send(connection);
+  }
+
+  private findReasonToCommit(statement: Statement): EarlyReason | 'write' | 'none' {
+    if (isWrite(statement)) return statement.isCall === true ? 'statement' : 'write';
+    if (statement.isLockingRead === true || statement.mayAbort === true) return 'statement';
+    if (statement.mayTimeOut === true) return 'timeout';
+    if (this.hasSnapshot) return 'isolation';
+    if (statement.readsClock === true) return 'clock';
+    return this.reads >= limits.reads ? 'length' : 'none';
+  }
+
+  private async sendAlone<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
     try {
-      return await this.runAndKeep(statement, connection, send);
+      return await send(connection);
+    } catch (error) {
+      if (this.mayStillRun(statement, error)) this.shared.abandon();
+      throw error;
+    }
+  }
+
+  /** True if the client has stopped waiting for a statement, so that its connection is still busy. */
+  private mayStillRun({ mayTimeOut }: Statement, error: unknown): boolean {
+    return mayTimeOut === true && !isFromServer(error);
+  }
+
+  private async read<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const { dialect } = this.shared.pool;
+    this.reads += 1;
+    this.hasSnapshot ||= !this.isReadCommitted;
+    if (dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
+    try {
+      const result = await this.sendInTransaction(statement, connection, send);
+      // The error of a later read must not undo a setting.
+      if (statement.changes !== undefined && dialect === 'postgresql') await connection.sql?.control([savepoint]);
+      return result;
     } catch (error) {
       await this.recover(error);
-      const isBlocked = this.isLockTimeout(error);
-      if (!isBlocked && !(error instanceof Unkept) && this.shared.pool.dialect !== 'mongodb') throw error;
-      await this.scope.commit(isBlocked ? 'contention' : 'statement');
-      return isBlocked ? this.run(statement, send) : send(connection);
+      throw error;
     }
   }
 
-  private async commitBefore(statement: Statement): Promise<void> {
-    const takesLocks = isWrite(statement) || statement.isLockingRead === true;
-    if (takesLocks && this.shared.pool.dialect !== 'postgresql')
-      await this.scope.commit(statement.kind === 'read' || statement.isCall === true ? 'statement' : null);
-    else if (this.hasSnapshot) await this.scope.commit('isolation');
-    else if (statement.readsClock === true) await this.scope.commit('clock');
-    else if ((isWrite(statement) && this.writes >= limits.writes) || this.statements >= limits.statements)
-      await this.scope.commit('length');
-  }
-
-  /** With nothing to protect, the first write needs no savepoint, and waits for locks as it always did. */
-  private async runFirst<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
-    const { shared } = this;
-    const { dialect, isInterchangeable } = shared.pool;
-    const attempt = async (): Promise<T> => {
-      this.isReadCommitted = shared.isReadCommitted = dialect !== 'mysql' || this.mayRead();
-      this.hasSnapshot = false;
-      await shared.begin();
-      try {
-        return await this.runAndKeep(statement, connection, send);
-      } catch (error) {
-        // Of several statements in one string, MySQL has kept those before the error. A request of Prisma is atomic.
-        if (dialect === 'mysql' && isInterchangeable !== true) await shared.commit().catch(() => shared.rollBack());
-        else await shared.rollBack();
-        throw error;
-      }
+  private async write<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const { dialect } = this.shared.pool;
+    const hold = (): Promise<T> => this.hold(statement, connection, send);
+    const autocommit = async (reason: EarlyReason): Promise<T> => {
+      const result = await this.sendAlone(statement, connection, send);
+      this.scope.onAutocommit(reason);
+      return result;
     };
-    try {
-      // Outside a transaction, MongoDB lets the second writer of a document wait. Inside one, it fails at once.
-      if (dialect === 'mongodb') return await repeat(attempt, isConflict);
-      // Its place in the queue for a row can close a cycle of two other scopes, just before those give way.
-      return await (dialect === 'postgresql' ? repeat(attempt, (error) => hasCode(error, /^40P01$/)) : attempt());
-    } catch (error) {
-      // On its own, the statement has the error that the code knows, and `insertMany` keeps its first documents.
-      const isOfServer =
-        dialect === 'mongodb' && !/Network|ServerSelection|Timeout/.test(String(propertyOf(error, 'name')));
-      if (!isOfServer && !(error instanceof Unkept) && !hasCode(error, needsAutocommit)) throw error;
+    if (dialect === 'postgresql') {
+      const level = defaultLevels.get(this.shared.pool) ?? (await this.readDefaultLevel(connection));
+      // The commit of a serializable transaction may fail, and the write has to get that error.
+      return level === 'serializable' ? autocommit('isolation') : hold();
     }
-    const result = await send(connection);
-    this.scope.onAutocommit();
-    return result;
+    try {
+      // Outside a transaction, MongoDB itself begins again after a conflict. Inside one, it leaves that to the client.
+      return await (dialect === 'mongodb' ? repeat(hold, isConflict) : hold());
+    } catch (error) {
+      if (hasCode(error, levelIsRefused)) return autocommit('isolation');
+      // MongoDB has refused the transaction whole. Without one it allows more, and `insertMany` keeps its first documents.
+      if (dialect === 'mongodb' && isRefusal(error)) return autocommit('statement');
+      throw error;
+    }
+  }
+
+  private async readDefaultLevel({ sql }: Real): Promise<string> {
+    const query = "SELECT current_setting('default_transaction_isolation') AS level";
+    const level = (await sql?.select<{ readonly level: string }>(query, []))?.[0]?.level ?? 'read committed';
+    defaultLevels.set(this.shared.pool, level);
+    return level;
+  }
+
+  /** With nothing to protect yet, the write needs no savepoint, and waits for locks as it always did. */
+  private async hold<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    await this.begin(statement);
+    try {
+      const result = await this.sendInTransaction(statement, connection, send);
+      await this.keep(connection);
+      return result;
+    } catch (error) {
+      await this.endAfter(statement, error);
+      throw error;
+    }
+  }
+
+  private begin(statement: Statement): Promise<void> {
+    const { shared } = this;
+    const isMysql = shared.pool.dialect === 'mysql';
+    // MySQL locks the rows that a write reads only above READ COMMITTED.
+    shared.isReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
+    this.hasSnapshot = defaultLevels.get(shared.pool) === 'repeatable read';
+    this.isReadCommitted = shared.isReadCommitted || !isMysql;
+    return shared.begin();
   }
 
   /**
@@ -135,122 +168,125 @@ export class QuietTransaction<Real extends Connection> {
     return count <= limits.readlessScopes;
   }
 
-  private async runAndKeep<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+  /** Leaves of a failed write what it would have left without a transaction. */
+  private async endAfter(statement: Statement, error: unknown): Promise<void> {
     const { shared } = this;
-    const settings = statement.settings === undefined ? null : await shared.readSettings(statement.settings);
+    const { dialect, isInterchangeable } = shared.pool;
+    if (this.mayStillRun(statement, error)) return shared.abandon();
+    const isUndone =
+      dialect === 'mongodb' || isInterchangeable === true || (dialect !== 'mysql' && isFromServer(error));
+    if (isUndone) return shared.rollBack();
+    // The client may have failed on the result. Of several statements in one string, MySQL has kept those before the error.
+    await shared.commit().catch(() => shared.rollBack());
+  }
+
+  /** A local setting of the statement ends with it, as it did. */
+  private async sendInTransaction<T>({ settings }: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const before = settings === undefined ? null : await this.shared.readSettings(settings);
     const result = await send(connection);
-    if (settings !== null) await shared.restoreSettings(settings);
-    if (isWrite(statement) || statement.changes !== undefined)
-      await this.keep(connection).catch((error: unknown) => {
-        throw this.isLockTimeout(error) ? error : new Unkept();
-      });
-    if (isWrite(statement)) this.noteWrites([send]);
+    if (before !== null) await this.shared.restoreSettings(before);
     return result;
   }
 
   private async keep({ sql }: Real): Promise<void> {
     if (this.shared.pool.dialect === 'postgresql') await sql?.control(keepOnPostgres);
-  }
-
-  private noteWrites(sends: readonly Send<Real, unknown>[]): void {
-    this.writes += 1;
-    if (this.shared.pool.dialect === 'mongodb') this.redo.push(...sends);
+    this.isOpen = true;
+    this.reads = 0;
   }
 
   /** Takes over a transaction of the code's own in place of its commit. Rejects if that commit would have failed. */
-  async adopt(own: { isReadCommitted: boolean; hasSnapshot: boolean; writes: Send<Real, unknown>[] }): Promise<void> {
+  async adopt(own: { readonly isReadCommitted: boolean; readonly hasSnapshot: boolean }): Promise<void> {
     await this.keep(await this.shared.connect());
-    [this.isReadCommitted, this.hasSnapshot] = [own.isReadCommitted, own.hasSnapshot];
-    this.noteWrites(own.writes);
+    this.isReadCommitted = own.isReadCommitted;
+    this.hasSnapshot = own.hasSnapshot;
   }
 
-  /** PostgreSQL reports a timeout as a cancellation if the lock is granted just as it expires. */
-  private isLockTimeout(error: unknown): boolean {
-    if (this.shared.pool.dialect !== 'postgresql' || !this.isOpen) return false;
-    const isCancelled = hasCode(error, /^57014$/) && /user request/.test(String(error));
-    return hasCode(error, /^(?:55P03|40P01)$/) || (isCancelled && !this.hasCancelled);
-  }
-
-  /** Returns to the state before a failed statement. If that is lost, it rejects with the statement's error. */
+  /** Returns to the state before a failed statement. If the write is lost, it rejects with the statement's error. */
   private async recover(error: unknown): Promise<void> {
     const { shared } = this;
-    const connection = await shared.connect();
+    const { sql } = await shared.connect();
     try {
       shared.session.invalidate();
-      if (shared.pool.dialect === 'postgresql') await connection.sql?.control(['ROLLBACK TO SAVEPOINT outbox_kept']);
-      else if (shared.pool.dialect === 'mongodb') await repeat(() => this.writeAgain(connection), isConflict);
-      // MySQL undoes only the statement, except after a deadlock.
-      else if (isConflict(error)) throw error;
+      if (shared.pool.dialect === 'postgresql') await sql?.control([`ROLLBACK TO ${savepoint}`]);
+      if (shared.pool.dialect !== 'mysql') return;
+      if (isConflict(error)) throw error;
+      // Some errors end MySQL's transaction, and a COMMIT would still succeed. A savepoint lasts only inside one.
+      await sql?.control([savepoint, `RELEASE ${savepoint}`]);
     } catch {
       throw await this.lose(error);
     }
   }
 
-  private async writeAgain(connection: Real): Promise<void> {
-    await this.shared.rollBack();
-    await this.shared.begin();
-    for (const send of this.redo) await send(connection);
-  }
-
   private async lose(error: unknown): Promise<unknown> {
-    this.reset();
+    this.isOpen = false;
     this.shared.isBroken = true;
     await this.shared.rollBack();
     this.scope.onLoss(error);
     return error;
   }
 
-  private reset(): void {
-    [this.writes, this.statements, this.redo] = [0, 0, []];
-  }
-
-  /** Runs statements of the outbox and commits. Resolves to their error, which costs no write. Rejects if the writes are lost. */
+  /** Runs statements of the outbox and commits. Resolves to their error, which costs no write. Rejects if the write is lost. */
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
-    const failure = last === null ? null : await this.tryLast(last, true);
+    const failure = last === null ? null : await this.tryLast(last);
     try {
       if (this.shared.hasBegun) await this.shared.commit();
     } catch (error) {
-      throw await this.lose(error);
+      // On MongoDB, the failure has ended the transaction, and tells why.
+      throw await this.lose(failure?.error ?? error);
     }
-    this.reset();
+    this.isOpen = false;
     return failure;
   }
 
   /** With pg, it commits in the same round trip. If that commit fails, the savepoint is gone, so the loss is noticed. */
-  private async tryLast(last: Work, isHasty: boolean): Promise<{ readonly error: unknown } | null> {
+  private async tryLast(last: Work): Promise<{ readonly error: unknown } | null> {
     const connection = await this.shared.connect();
     const handle = this.shared.session.handleOf(connection);
     const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
     try {
-      if (commitWith === null) await last(handle);
-      else await commitWith(await collect(last)).then(() => this.shared.noteCommit());
+      if (commitWith === null) {
+        await this.limitWait(connection);
+        await last(handle);
+      } else {
+        await commitWith([{ text: lockTimeout(), values: [] }, ...(await collect(last))]);
+        this.shared.noteCommit();
+      }
       return null;
     } catch (error) {
       await this.recover(error);
-      if (!isHasty || !this.isLockTimeout(error)) return { error };
+      return { error };
     }
-    // An insert also waits while another one extends the table.
-    await connection.sql?.control([`SET LOCAL lock_timeout = ${limits.patienceMs}`]).catch(async (error: unknown) => {
-      throw await this.lose(error);
-    });
-    return this.tryLast(last, false);
   }
 
-  /** Runs statements of the outbox in a transaction without writes of the code. */
+  /** Runs statements of the outbox in a transaction without a write of the code. */
   async runAlone(work: Work): Promise<void> {
     const { shared } = this;
     const connection = await shared.connect();
     if (connection.resumeTransaction?.() === true) return work(connection.handle);
     await shared.begin(() => connection.begin(true));
     try {
-      if (shared.pool.dialect === 'postgresql')
-        await connection.sql?.control([`SET LOCAL lock_timeout = ${limits.patienceMs}`]);
+      await this.limitWait(connection);
       await shared.commit(work);
     } catch (error) {
       await shared.rollBack();
       throw error;
     }
   }
+
+  /** A locked outbox must not hold the handler up. No statement of the code follows in this transaction. */
+  private async limitWait({ sql }: Real): Promise<void> {
+    if (this.shared.pool.dialect === 'postgresql') await sql?.control([lockTimeout()]);
+  }
+}
+
+function lockTimeout(): string {
+  return `SET LOCAL lock_timeout = ${limits.patienceMs}`;
+}
+
+/** True for an answer of a MongoDB server. After any other error, nothing tells what has become of the command. */
+function isRefusal(error: unknown): boolean {
+  const hasTimedOut = propertyOf(error, 'codeName') === 'MaxTimeMSExpired';
+  return !hasTimedOut && !/Network|ServerSelection|Timeout|Abort/.test(String(propertyOf(error, 'name')));
 }
 
 /** Returns the statements of a work that reads no results. */

@@ -81,6 +81,18 @@ export class SharedConnection<Real extends Connection> {
     this.take(new BorrowerSettings())?.then((connection) => connection.release(isBroken), ignore);
   }
 
+  /** Gives up a connection on which a statement may still run. Its write commits when it ends, as it would without a scope. */
+  abandon(): void {
+    const { connection, hasBegun } = this;
+    this.connection = null;
+    this.session = new Session(this.pool.dialect);
+    this.noteCommit();
+    connection?.then(async (real) => {
+      if (hasBegun) await real.commit(true).catch(ignore);
+      real.release(true);
+    }, ignore);
+  }
+
   /** `start` replaces the scope's own BEGIN. */
   async begin(start?: () => Promise<unknown>): Promise<void> {
     const connection = await this.connect();

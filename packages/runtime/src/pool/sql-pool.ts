@@ -19,11 +19,12 @@ export type Route<Raw> = <T>(statement: Statement, send: Send<Raw, T>) => Promis
 /** What differs between the drivers. */
 export interface Client<Raw extends object> {
   readonly dialect: 'postgresql' | 'mysql';
-  /** Runs a statement of the generated code. `command` is PostgreSQL's answer to it. */
+  /** Runs a statement of the generated code. `command` is PostgreSQL's answer to it. `isPatient` lifts the client's timeout. */
   query(
     raw: Raw,
     statement: string,
     values: readonly unknown[],
+    isPatient?: boolean,
   ): Promise<{ rows: unknown[]; affected: number; command?: string }>;
   /** Returns what sends several statements in one round trip, through `plain`. That resolves to the last answer. */
   batchOf?(raw: Raw, plain: Raw): ((statements: readonly Batched[]) => Promise<string>) | null;
@@ -49,6 +50,13 @@ export function releaseStandIn(connection: object, isBroken: boolean): boolean {
   const lease = leases.get(connection);
   lease?.release(isBroken);
   return lease !== undefined;
+}
+
+const timed = new WeakSet<object>();
+
+/** Notes that a library above the driver may stop waiting for the statements of a stand-in. */
+export function noteTimeout(standIn: object): void {
+  timed.add(standIn);
 }
 
 export function isStandIn(connection: unknown): boolean {
@@ -82,10 +90,12 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     if (borrowed === null) return null;
     const { lease, shared } = borrowed;
     let isOfListener = true;
+    const describe = (statement: Statement): Statement => {
+      if (isOfListener) return { ...statement, isOfListener };
+      return standIn !== undefined && timed.has(standIn) ? { ...statement, mayTimeOut: true } : statement;
+    };
     const route: Route<Raw> = (statement, send) =>
-      traceStatement(statement, () =>
-        lease.run(isOfListener ? { ...statement, isOfListener } : statement, ({ raw }) => send(raw)),
-      );
+      traceStatement(statement, () => lease.run(describe(statement), ({ raw }) => send(raw)));
     const toStandIn = ({ raw }: SqlConnection<Raw>): Raw => {
       standIn = this.client.standIn(raw, route, lease);
       leases.set(standIn, lease);
@@ -115,11 +125,17 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     return raw;
   }
 
+  /** Called when the application gives a real connection back. */
+  noteRelease(raw: Raw, isBroken: boolean): void {
+    this.watches.get(raw)?.watch.noteRelease(isBroken);
+  }
+
   async acquire(): Promise<SqlConnection<Raw>> {
     const raw = this.watch(await this.source.acquire());
     const plain = this.watches.get(raw)?.plain ?? raw;
     const isMysql = this.dialect === 'mysql';
-    const send = (statement: string): ReturnType<Client<Raw>['query']> => this.client.query(plain, statement, []);
+    const send = (statement: string, isPatient?: boolean): ReturnType<Client<Raw>['query']> =>
+      this.client.query(plain, statement, [], isPatient);
     const sendEach = async (statements: readonly string[]): Promise<boolean> => {
       for (const statement of isMysql ? statements : [statements.join('; ')]) await send(statement);
       return true;
@@ -134,10 +150,16 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
         if (isReadCommitted && isMysql) await send(`SET TRANSACTION ${level}`);
         isRealBegin = (await send(isReadCommitted && !isMysql ? `BEGIN ${level}` : 'BEGIN')).command === 'BEGIN';
       },
-      commit: async () => assertCommitted((await send('COMMIT')).command),
+      async commit(isPatient) {
+        // After a failed statement, PostgreSQL answers COMMIT with a rollback and no error.
+        if ((await send('COMMIT', isPatient)).command === 'ROLLBACK') throw notCommitted();
+      },
       findBatchCommit: () => {
         const batch = isRealBegin ? (this.client.batchOf?.(raw, plain) ?? null) : null;
-        return batch && ((statements) => batch([...statements, { text: 'COMMIT', values: [] }]).then(assertCommitted));
+        if (batch === null) return null;
+        return async (statements): Promise<void> => {
+          if ((await batch([...statements, { text: 'COMMIT', values: [] }])) !== 'COMMIT') throw notCommitted();
+        };
       },
       rollBack: () => send('ROLLBACK'),
       resumeTransaction: () => this.watches.get(raw)?.watch.resume() === true,
@@ -160,9 +182,8 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   }
 }
 
-/** After a failed statement, PostgreSQL answers COMMIT with a rollback and no error. */
-function assertCommitted(answer: string | undefined): void {
-  if (answer === 'ROLLBACK') throw new Error('The database has rolled the scope back after an error.');
+function notCommitted(): Error {
+  return new Error('The database has rolled the scope back after an error.');
 }
 
 /** Without a listener, a connection that is lost between two statements would end the process. */
@@ -201,6 +222,12 @@ export class Watch<Raw> {
   reset(isInTransaction = false): void {
     this.isInTransaction = isInTransaction;
     this.outer = null;
+  }
+
+  /** The database rolls back the transaction of a connection that is closed. On any other, it stays open. */
+  noteRelease(isBroken: boolean): void {
+    if (isBroken) void this.outer?.run({ kind: 'rollBack' }, () => Promise.resolve());
+    else this.outer?.leaveOpen();
   }
 
   /** Returns true if the connection has come from the pool with a transaction open. */

@@ -15,7 +15,7 @@ const quoted: Readonly<Record<Dialect, RegExp>> = {
 /** Statements that change data and can be part of a transaction. MySQL commits before most others. */
 const writes: Readonly<Record<Dialect, RegExp>> = {
   postgresql:
-    /^(?:insert|update|delete|merge|truncate|lock|notify|copy|refresh|comment|execute|explain|analyze|(?:create|alter|drop)(?! (?:database|tablespace|system|subscription)\b| [^]*\bconcurrently\b))\b/,
+    /^(?:insert|update|delete|merge|truncate|lock|notify|copy|refresh|comment|execute|explain|analyze|(?:create|alter|drop)(?! (?:database|tablespace|system|subscription)\b| [^]*\b(?:concurrently|add value)\b))\b/,
   mysql: /^(?:insert|update|delete|replace|load data|(?:create|drop) temporary)\b/,
 };
 
@@ -105,7 +105,12 @@ function classifyOne(sql: string, dialect: Dialect): Statement {
   if (/^\(* ?(?:select|with|values|table)\b/.test(sql)) return classifyQuery(sql);
   if (neutral.test(sql) && !/^set .*\bautocommit(?! ?= ?(?:1|on)\b)/.test(sql)) return { kind: 'read' };
   if (!writes[dialect].test(sql)) return { kind: 'apart', reason: 'statement' };
-  return { kind: 'write', ...lockOf(/^(?:update|delete from|lock(?: table)?) (?:only )?(?:\w+ ?\. ?)?(\w+)/, sql) };
+  const reads = dialect === 'mysql' && /\b(?:select|join)\b/.test(sql) ? { readsRows: true } : {};
+  return {
+    kind: 'write',
+    ...reads,
+    ...lockOf(/^(?:update|delete from|lock(?: table)?) (?:only )?(?:\w+ ?\. ?)?(\w+)/, sql),
+  };
 }
 
 function controlOf(sql: string): Statement | null {

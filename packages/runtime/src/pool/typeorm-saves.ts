@@ -24,8 +24,8 @@ interface DataSource {
 }
 
 /**
- * TypeORM opens a transaction for each `save`, and a quiet scope commits before a transaction. So in such a scope, a `save`
- * that writes one row runs without one: its statement is atomic by itself.
+ * TypeORM opens a transaction for each `save`. On MySQL that has a snapshot, so a quiet scope could not hold it across a read.
+ * In such a scope, a `save` that writes one row runs without one: its statement is atomic by itself.
  */
 export function joinSaves(dataSource: unknown): void {
   let prototype = propertyOf(dataSource, 'manager') as object | null | undefined;
