@@ -10,6 +10,7 @@ const amqp = require('amqplib');
 const queue = new Queue('loans');
 const mail = new Queue('mail');
 const logger = console;
+const fs = require('node:fs');
 const mailer = require('nodemailer').createTransport({});
 const redis = new (require('ioredis'))();
 const letter = {};
@@ -42,6 +43,12 @@ async function sendLaterAndTell(id) {
   channel.sendToQueue('lent', Buffer.from(id));
   await axios.post('/sent');
 }
+function answer(out, body) {
+  return out.status(200).json(body);
+}
+function writeReceipt(id) {
+  return fs.writeFileSync('receipt', id);
+}
 exports.other = (id) => Promise.all([sendLaterAndTell(id), findBook(id), saveAndTell(id), enqueueAndMark(id), axios.get('/')]);`;
 const add = "await queue.add('lent', { id });";
 const second = "await db('books').insert({ id });";
@@ -50,7 +57,7 @@ const call = "await axios.post('/hook');";
 /** The code after the first write, and the protection, the options and the number of commits that it gets. */
 const cases = {
   plain: [add, 'all-writes'],
-  twoWrites: [`${second}\n  logger.info(id);\n  await findBook(id);\n  ${add}`, 'all-writes'],
+  twoWrites: [`${second}\n  logger.info(id);\n  await findBook(id);\n  ${add}`, 'last-write'],
   laterWork: [`${add}\n  ${second}\n  ${call}`, 'all-writes'],
   result: ["const job = await queue.add('lent', { id });\n  await job.waitUntilFinished();", 'all-writes'],
   throwing: [`if (flag) throw new Error('late');\n  ${add}`, 'all-writes'],
@@ -68,6 +75,12 @@ const cases = {
   twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap', '', 1],
   optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'gap', '', 1],
   eviction: [`byId.delete(id);\n  ${add}`, 'gap', '', 1],
+  cacheFill: [`byId.set(id, flag);\n  ${add}`, 'gap', '', 1],
+  responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'gap', '', 1],
+  keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap', '', 1],
+  fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap', '', 1],
+  readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap', '', 1],
+  writeWithTimeout: [`await db('books').del().timeout(200, { cancel: true });\n  ${add}`, 'last-write'],
   callInSharedHelper: [`await saveAndTell(id);\n  ${add}`, 'gap'],
   twoSends: [`${add}\n  await mail.add('lent', { id });`, 'all-writes', "defer: ['loans']"],
   loopOfSends: ["for (const each of flag) await queue.add('lent', each);", 'all-writes', 'defer: true'],
@@ -174,24 +187,16 @@ it('commits where the code has just waited, so that no other request comes betwe
   expect(await patchOf('guarded')).toMatch(/commitSoFar\(\);\n\+ +if \(!letter\.isBusy\)/);
 });
 
-it('sends at once in a transaction that goes on with the answer, keeps times apart, and sees an error middleware', async () => {
+it('sends at once in a transaction that goes on with the answer, and sees an error middleware', async () => {
   const inTransaction = (work) =>
     `return db.transaction(async (trx) => {\n    await trx('books').insert({ id });\n    ${work}\n  });`;
-  const step = (name) => `await db('steps').insert({ id, name: '${name}' });`;
   const handlers = {
     jobId: inTransaction("return (await queue.add('lent', { id })).id;"),
     caught: inTransaction(`try {\n      ${add}\n    } catch {\n      await trx('books').update({ id });\n    }`),
-    steps: `${step('packed')}\n  ${step('shipped')}\n  ${add}`,
-    stepsInLoop: `for (const each of flag) {\n    ${step('each')}\n  }\n  ${add}`,
+    plain: add,
   };
   const middleware = "exports.onError = async (error, req, res, next) => { await db('books').del(); next(error); };";
-  const { run } = await project(
-    {
-      ...script(`${head}\n${middleware}`, handlers),
-      'migrations/002_steps.sql': 'CREATE TABLE steps (id int, name text, made_at timestamptz DEFAULT now());',
-    },
-    packages,
-  );
+  const { run } = await project(script(`${head}\n${middleware}`, handlers), packages);
   const optionsOf = async (name) => {
     const { patch, reasons, questions } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
     expect([reasons, questions ?? []]).toEqual([[], []]);
@@ -199,8 +204,7 @@ it('sends at once in a transaction that goes on with the answer, keeps times apa
   };
   const phantom = "protection: 'gap', withdraw: true, inTransaction: false";
   expect([await optionsOf('jobId'), await optionsOf('caught')]).toEqual([phantom, phantom]);
-  expect(await optionsOf('steps')).toBe("protection: 'last-write', withdraw: true");
-  expect(await optionsOf('stepsInLoop')).toBe("protection: 'last-write', withdraw: true, await commitSoFar");
+  expect(await optionsOf('plain')).toBe('withdraw: true');
 });
 
 it.each([
@@ -262,14 +266,14 @@ it('counts a gap in the summary of a scan, and fails check only for a new one', 
   ]);
 });
 
-it('states the last write once an earlier one has moved out of the scope', async () => {
-  const { run, rewrite, read, write } = await project(script(head, { two: `${second}\n  ${add}` }), packages);
+it('states the last write once another one is added before the scope', async () => {
+  const { run, rewrite, read, write } = await project(script(head, { one: add }), packages);
   const protection = async () =>
-    (await run('scan')).findings.find(({ handler }) => handler.name === 'two').rewrite.protection;
-  await rewrite('two');
+    (await run('scan')).findings.find(({ handler }) => handler.name === 'one').rewrite.protection;
+  await rewrite('one');
   expect(await protection()).toBe('all-writes');
-  const [before, two] = read('src/loans.js').split('function two');
-  write('src/loans.js', `${before}function two${two.replace(save, '').replace('{\n', `{\n  ${save}\n`)}`);
+  const [before, one] = read('src/loans.js').split('function one');
+  write('src/loans.js', `${before}function one${one.replace('{\n', `{\n  ${second}\n`)}`);
   expect(await protection()).toBe('last-write');
 });
 
@@ -364,27 +368,89 @@ describe('a failed send in a service with middleware', () => {
   });
 });
 
-it.each(['update', 'addOwner'])('commits %s on a row of unknown origin before an outside call', async (method) => {
-  const source = `const { Sequelize } = require('sequelize');
+describe('with Sequelize', () => {
+  const patchOf = async (helpers, work) => {
+    const source = `const { Sequelize } = require('sequelize');
 const { Queue } = require('bullmq');
 const axios = require('axios');
 const sequelize = new Sequelize('postgres://localhost/library');
 const Loan = sequelize.define('Loan', {});
+const Entry = sequelize.define('Entry', {});
 const queue = new Queue('loans');
-async function register(card) {
-  await card.${method}({ used: true });
-  await axios.post('/cards');
-  await Loan.create({});
-}
+const titles = new Map();
+exports.titleOf = (id) => titles.get(id);
+${helpers}
 exports.lend = async function lend(req) {
-  await register(await req.user.getCard());
+  ${work}
   await queue.add('lent', {});
 };`;
-  const dependencies = { sequelize: '*', pg: '*', bullmq: '*', axios: '*' };
-  const files = { 'package.json': JSON.stringify({ name: 'library', dependencies }), 'src/loans.js': source };
-  const { patch } = await (await project(files, [])).run('rewrite', 'lend', '--to', 'dual-publish');
-  expect(patch).toMatch(/\+ +await commitSoFar\(\);\n +await axios\.post/);
-  expect(patch).toContain("protection: 'last-write'");
+    const dependencies = { sequelize: '*', pg: '*', bullmq: '*', axios: '*' };
+    const files = { 'package.json': JSON.stringify({ name: 'library', dependencies }), 'src/loans.js': source };
+    const { run } = await project(files, []);
+    return (await run('rewrite', 'lend', '--to', 'dual-publish', '--answer', 'gap=as-is')).patch;
+  };
+  const register = (body) => `async function register(card) {\n  ${body}\n  await Loan.create({});\n}`;
+  const registers = 'await register(await req.user.getCard());';
+  const post = "await axios.post('/cards');";
+
+  it.each([
+    ['a write', `await card.update({ used: true });\n  ${post}`],
+    ['an unresolved call', `await card.addOwner({ used: true });\n  ${post}`],
+    ['one in the round before', `for (const each of card.ids) {\n    ${post}\n    await card.addOwner(each);\n  }`],
+  ])('commits %s on a row of unknown origin before an outside call', async (_, body) => {
+    const patch = await patchOf(register(body), registers);
+    expect(patch).toMatch(/\+ +await commitSoFar\(\);\n +await axios\.post/);
+    expect(patch).toContain("protection: 'last-write'");
+  });
+
+  it.each([
+    ['a shared helper', `await card.addOwner(1);\n  ${post}`],
+    ['its helper', `await attach(card);`],
+  ])('holds no write if no commit fits after an unresolved call in %s', async (_, body) => {
+    const attach = `async function attach(card) {\n  await card.addOwner(1);\n  ${post}\n}`;
+    const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
+    const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
+    expect(patch).toContain("protection: 'gap'");
+    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +await withOutbox/m);
+  });
+
+  it.each([
+    ['clears a cache', 'Loan.afterCreate((loan) => { titles.delete(loan.id); });', 'gap'],
+    ['is named', "function forget(loan) { titles.delete(loan.id); }\nLoan.addHook('afterCreate', forget);", 'gap'],
+    [
+      'fills a cache',
+      'const keep = (id) => titles.set(id, 1);\nLoan.afterCreate((loan) => { keep(loan.id); });',
+      'gap',
+    ],
+    ['writes', 'Loan.afterCreate(async () => { await Entry.create({}); });', 'last-write'],
+  ])('does not state all-writes beside a hook that %s', async (_, hook, protection) => {
+    expect(await patchOf(hook, 'await Loan.create({});')).toContain(`protection: '${protection}'`);
+  });
+
+  it('counts a call that writes several tables as several writes', async () => {
+    expect(await patchOf('', 'await Loan.create(req.body, { include: [Entry] });')).toContain(
+      "protection: 'last-write'",
+    );
+  });
+});
+
+it('leaves the guard of a publisher that is not async in its place', async () => {
+  const publisher = `function tell(id) {
+  if (!channel) throw new Error('not connected');
+  channel.sendToQueue('lent', Buffer.from(id));
+}`;
+  const { run } = await project(script(`${head}\n${publisher}`, { lend: 'tell(id);' }), packages);
+  const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
+  expect(patch).toMatch(/^ +if \(!channel\) throw/m);
+  expect(patch).toContain('capture(amqpBus, channel)');
+});
+
+it('commits before each read if the pool gives its statements a timeout', async () => {
+  const files = script(head, { read: `await db('books').first();\n  ${add}`, plain: add });
+  const db = files['src/db.js'].replace("'pg'", "'pg', connection: { query_timeout: 800 }");
+  const { findings } = await (await project({ ...files, 'src/db.js': db }, packages)).run('scan');
+  const protectionOf = (name) => findings.find(({ handler }) => handler.name === name).rewrite.protection;
+  expect([protectionOf('read'), protectionOf('plain')]).toEqual(['gap', 'all-writes']);
 });
 
 it('names the call of a gap and the call that passes a secret, and mentions no relay that the service lacks', async () => {

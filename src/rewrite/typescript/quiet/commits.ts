@@ -3,11 +3,12 @@ import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { isUndoneWith } from '../rules/query-rules.js';
-import { wouldTie } from '../rules/shared-transaction.js';
+import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
+import { isUnresolved } from '../trace/inferred-queries.js';
+import { effectOfCall } from '../trace/outside-effects.js';
 import { useOf } from '../trace/uses.js';
 import { calleeFunctions } from '../trace/origins.js';
-import { rowChangeOf } from '../trace/row-changes.js';
 import { indexOf, stepsUnder } from '../trace/step-index.js';
 import {
   isQuery,
@@ -32,7 +33,7 @@ export interface Commits {
   readonly writes: readonly QueryStep[];
   /** The steps that must find the earlier writes committed. */
   readonly barriers: readonly Step[];
-  /** The steps that get a commit only because an unresolved call before them may have written. */
+  /** The steps that need a commit only because an unresolved call before them may have written. */
   readonly afterUnseen: readonly Step[];
   /** The statements that get `await commitSoFar()` before them. */
   readonly places: readonly Level[];
@@ -90,26 +91,30 @@ export function planCommits(
     else stuck.push(step);
   }
   for (const write of indexOf(steps).writes.all) {
-    const tied = findTiedInserts(state, writes, write);
     const pending = findPendingSend(state, sends, write);
-    const open = [...tied, ...(pending === undefined ? [] : [pending])].filter(
-      (each) => !places.some((closer) => closes(state, closer, each, write)),
-    );
-    const level = open.length === 0 ? undefined : findPlace(state, write, open);
+    if (pending === undefined || places.some((closer) => closes(state, closer, pending, write))) continue;
+    const level = findPlace(state, write, [pending]);
     if (level === undefined) continue;
     places.push({ level, step: write });
-    const isCommitted =
-      tied.length === 0 && pending !== undefined && precedes(steps, pending, write) && runsWith(pending, write);
+    const isCommitted = precedes(steps, pending, write) && runsWith(pending, write);
     if (!isCommitted && writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
   }
   const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
+  const isHeld = (step: Step): boolean => holds === 'all' || !followsSend(state, sends, step);
   const afterUnseen: Step[] = [];
-  for (const step of observable.filter((each) => !isQuery(each))) {
-    const earlier = unseen.filter((each) => precedes(steps, each, step) && !isHeldByCode(state, each, step));
+  for (const step of observable.filter((each) => !isQuery(each) && !stuck.includes(each))) {
+    if (unseen.includes(step) && isHeld(step) && hidesUnseenWrite(state, step)) {
+      stuck.push(step);
+      continue;
+    }
+    const earlier = unseen.filter(
+      (each) => isHeld(each) && mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
+    );
     const open = stillOpen(earlier, step);
-    const level = open.length === 0 ? undefined : findPlace(state, step, open);
-    if (level === undefined) continue;
-    places.push({ level, step });
+    if (open.length === 0) continue;
+    const level = findPlace(state, step, open);
+    if (level === undefined) stuck.push(step);
+    else places.push({ level, step });
     afterUnseen.push(step);
   }
   return { holds, writes, barriers, afterUnseen, stuck, places: places.map(({ level }) => level) };
@@ -118,27 +123,18 @@ export function planCommits(
 /** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */
 function mayWriteUnseen({ code }: PlanState, step: Step): boolean {
   if (step.kind !== 'external' || step.role !== 'other') return false;
-  return (step.parts ?? [step.node]).some((call) => {
-    const callee = code.resolved(call)?.callee;
-    // The analysis names the module 'database' for a row whose model it has lost track of.
-    const isUnresolved =
-      callee?.kind === 'unknown'
-        ? callee.isOfLanguage !== true
-        : callee?.kind === 'external' && callee.module === 'database';
-    return isUnresolved && ['awaited', 'returned'].includes(useOf(call).kind);
-  });
+  return (step.parts ?? [step.node]).some((call) => isAwaitedUnresolved(code, call));
 }
 
-/** In one transaction, PostgreSQL gives all rows the same `now()`. Returns the earlier inserts that a write would tie with. */
-function findTiedInserts(state: PlanState, writes: readonly QueryStep[], write: QueryStep): readonly Step[] {
-  const { code, steps } = state;
-  const earlier = writes.filter((each) => leadsTo(steps, each, write) && !isUndoneWith(state, each, write));
-  if (code.context.service.database !== 'postgresql' || earlier.length === 0) return [];
-  const own = rowChangeOf(code, write);
-  return earlier.filter((each) => {
-    const change = own?.kind === 'insert' ? rowChangeOf(code, each) : null;
-    return own !== null && change !== null && wouldTie(code, change, own);
-  });
+function isAwaitedUnresolved(code: Code, call: ts.Node): boolean {
+  return isUnresolved(code.resolved(call)) && ['awaited', 'returned'].includes(useOf(call).kind);
+}
+
+/** A helper without a known query is one step. True if it makes an outside call after an unresolved one, with no commit between. */
+function hidesUnseenWrite({ code }: PlanState, step: Step): boolean {
+  const parts = step.kind === 'external' && step.role !== 'broker' ? (step.parts ?? []) : [];
+  const first = parts.findIndex((call) => isAwaitedUnresolved(code, call));
+  return first >= 0 && parts.slice(first + 1).some((call) => effectOfCall(code, call) !== 'unknown');
 }
 
 /** The run time would throw the error of a stand-in from the next write, and an ORM wraps the errors of its statements. */
@@ -170,9 +166,14 @@ function chooseWrites(
   const trailing = all.filter(follows);
   if (trailing.length === 0 || trailing.some(leads) || sends.some((send) => send.isInTransaction))
     return { holds: 'all', writes: all };
-  const isAfterSend = (write: Step): boolean =>
-    sends.some(({ step }) => precedes(steps, step, write) && isPassedFirst(state, { level: step, step }, write));
-  return { holds: 'until-send', writes: all.filter((write) => !isAfterSend(write)) };
+  return { holds: 'until-send', writes: all.filter((write) => !followsSend(state, sends, write)) };
+}
+
+/** True if no run reaches a step without having published a message. */
+function followsSend(state: PlanState, sends: readonly Send[], later: Step): boolean {
+  return sends.some(
+    ({ step }) => precedes(state.steps, step, later) && isPassedFirst(state, { level: step, step }, later),
+  );
 }
 
 /** A query that is built up in a variable has a second step, where it is awaited. */

@@ -6,11 +6,14 @@ import { useOf } from '../trace/uses.js';
 import { findCacheChanges } from '../rules/evictions.js';
 import { holdsLock } from '../rules/lock-shapes.js';
 import type { PlanState } from '../rules/plan-state.js';
+import { isUndoneWith } from '../rules/query-rules.js';
 import { findSharedChanges } from '../rules/shared-state.js';
 import type { Change } from '../rules/state-sites.js';
 import { commonFrameOf } from '../trace/branches.js';
+import type { Code } from '../trace/code.js';
 import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
+import { isInSources } from '../trace/sources.js';
 import { framesOf, indexOf } from '../trace/step-index.js';
 import {
   isPublish,
@@ -21,12 +24,13 @@ import {
   type ExternalStep,
   type Frame,
   type Level,
+  type QueryStep,
   type Step,
 } from '../trace/trace.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
- * scope that is not quiet. A query through another data layer becomes an outside call.
+ * scope that is not quiet. A read becomes an outside call if it goes through another data layer, or if its client may time it out.
  */
 export function withSharedState(state: PlanState): readonly Step[] {
   const { code, span, steps } = state;
@@ -37,10 +41,13 @@ export function withSharedState(state: PlanState): readonly Step[] {
     ...[...releases, ...marks, ...findCacheChanges(state)].flatMap((change) => locate(change, frames)),
     ...frames.flatMap((frame) => (isReleasedScope(frame) ? { frame, node: frame.fn.body ?? frame.fn } : [])),
   ];
-  const isForeignRead = (step: Step): boolean =>
-    isQuery(step) && step.action === 'read' && writes.length > 0 && writes.every(({ orm }) => orm !== step.orm);
+  const needsCommit = (step: Step): boolean => {
+    if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
+    const isForeign = writes.every(({ orm }) => orm !== step.orm);
+    return isForeign || (mayTimeOut(code, step) && !isUndoneWith(state, step, step));
+  };
   const all = steps.map((step): Step =>
-    isForeignRead(step)
+    needsCommit(step)
       ? toOutsideCall(step)
       : step.kind === 'external' && getsClient(steps, step)
         ? { ...step, role: 'broker' }
@@ -54,6 +61,14 @@ export function withSharedState(state: PlanState): readonly Step[] {
     all.splice(at, 0, toOutsideCall(level));
   }
   return all;
+}
+
+const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeoutMS|maxTimeMS)\s*:/;
+const POOL_TIMEOUT = /\b(?:query_timeout|enableQueryTimeout|timeoutMS)\b['"]?\s*[:=,]/;
+
+/** The run time commits before such a read, since the client would leave the connection with the write on it. */
+function mayTimeOut(code: Code, { node }: QueryStep): boolean {
+  return OWN_TIMEOUT.test(node.getText()) || isInSources(code, POOL_TIMEOUT);
 }
 
 /** True for `const producer = await this.getProducer()`, if a message is then published through `producer`. */

@@ -1,6 +1,7 @@
 /** States what a crash can leave of a span's work. */
 import type { Protection } from '../../../core/outcome.js';
 import type { ScopeState } from '../captured/scope-edits.js';
+import { hasWritingHook } from '../rules/hooks.js';
 import { isUndoneWith } from '../rules/query-rules.js';
 import { indexOf } from '../trace/step-index.js';
 import { isInFailurePath, isQuery, levelsOf, type Level, type QueryStep, type Step } from '../trace/trace.js';
@@ -9,8 +10,12 @@ import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from '
 import { findCommitBetween } from './deferral.js';
 import type { Send } from './sends.js';
 
-/** After this many writes the run time commits. */
-const MOST_WRITES = 8;
+/** One call that sends several statements without a transaction: Sequelize's `include`, Objection's graphs, a list for Mongoose. */
+const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
+  sequelize: /\.(?:create|bulkCreate)\([^]*\binclude\b/,
+  knex: /\.(?:insert|upsert)Graph\w*\(/,
+  mongoose: /\.create\(\s*\[/,
+};
 
 export interface Coverage {
   readonly protection: Protection;
@@ -44,7 +49,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     barriers.some((barrier) =>
       events.some(({ step }) => precedes(steps, barrier, step) && !followsSend(state, sends, barrier)),
     ) ||
-    !events.every((send) => commitsTogether(state, sends, send));
+    !events.every((send) => followsOneWrite(state, sends, send));
   return {
     protection: gaps.length > 0 ? 'gap' : isSplit ? 'last-write' : 'all-writes',
     gaps: [...new Set(gaps)],
@@ -98,19 +103,20 @@ function findGaps(
   return [...barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isMended(barrier)), ...earlierSends];
 }
 
-/** Only on PostgreSQL can a later write give way, so only there do several writes share the scope's transaction. */
-function commitsTogether(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
-  const { steps, code } = state;
+/** True if the writes that a message announces are one statement, or one transaction of the code's own. */
+function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
+  const { steps } = state;
   const isStoredEarlier = (write: Step): boolean =>
     sends.some((each) => precedes(steps, write, each.step) && precedes(steps, each.step, step));
   const writes = indexOf(steps).writes.all.filter(
     (write) => precedes(steps, write, step) && !isStoredEarlier(write) && !isInFailurePath(write),
   );
-  const repeats = (write: Step): boolean =>
-    !isUndoneWith(state, write, write) && loopsAround(write).some((loop) => !isInLoop(step, loop));
-  if (writes.some(repeats)) return false;
-  const separate = writes.filter((write) =>
-    writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write)),
-  );
-  return separate.length < (code.context.service.database === 'postgresql' ? MOST_WRITES : 1);
+  const autocommitted = writes.filter((write) => !isUndoneWith(state, write, write));
+  const repeats = (write: Step): boolean => loopsAround(write).some((loop) => !isInLoop(step, loop));
+  const writesSeveral = ({ orm, node }: QueryStep): boolean => SEVERAL_WRITES[orm.id]?.test(node.getText()) === true;
+  if (autocommitted.some((write) => repeats(write) || writesSeveral(write))) return false;
+  if (hasWritingHook(state, autocommitted)) return false;
+  const followsAnother = (write: Step): boolean =>
+    writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write));
+  return !writes.some(followsAnother);
 }

@@ -1,6 +1,6 @@
 /** Reads how the code sends each message of a span, and what it waits for. */
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isInside } from '../../../editing/ast.js';
+import { findIn, isAsync, isInside } from '../../../editing/ast.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { blockOfCall, type SendBlock } from '../captured/send-block.js';
 import { callbackOf } from '../captured/send-callbacks.js';
@@ -113,6 +113,7 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
 /** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
 function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = blockOf(state, step);
+  if (block !== null && throwsAtOnce(step, block)) return null;
   if (block !== null)
     return state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each)) ? null : block;
   // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
@@ -120,6 +121,13 @@ function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: bool
     (each) => each.frame.parent !== null && !isLogOnly(each) && !passesOn(each),
   );
   return !step.bus.isAsync && needsError && !isInTransaction ? blockOfCall(step) : null;
+}
+
+/** A function that is not async cannot wait for the commit, so a guard that throws has to stay in its place. */
+function throwsAtOnce({ frame }: PublishStep, { moved, statements }: SendBlock): boolean {
+  const isGuard = (node: ts.Node): boolean =>
+    ts.isThrowStatement(node) && ts.findAncestor(node, ts.isCatchClause) === undefined;
+  return !isAsync(frame.fn) && [...moved, ...statements].some((each) => findIn(each, isGuard) !== undefined);
 }
 
 function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: Step): boolean {

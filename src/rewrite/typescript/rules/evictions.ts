@@ -1,9 +1,17 @@
 /** Rules for in-memory caches that a handler clears or fills after a write. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, isInside, isStatementList } from '../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  isAssignment,
+  isInside,
+  isStatementList,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Decision } from '../../engine/verdict.js';
-import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
+import type { Code } from '../trace/code.js';
+import { clearedObjectOf, filledObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calleeFunctions } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
 import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
@@ -21,7 +29,8 @@ const actionsBelow = outlineOf(
 /** Defers, or asks about, cache evictions after a write. Before the commit, other requests would cache the old row again. */
 export function checkEvictions(state: PlanState): void {
   checkMemoizedWrites(state);
-  for (const [eviction, calls] of findEvictions(state)) {
+  for (const [eviction, calls] of findChangesAfterWrite(state)) {
+    if (clearedObjectOf(eviction) === null) continue;
     // Fillers are the functions that load rows into this cache. Without one, only `looksLikeCache` suggests that it is a cache.
     const fillers = findFillers(state.code, eviction);
     if (fillers.length === 0 && !looksLikeCache(eviction)) continue;
@@ -40,39 +49,65 @@ export function checkEvictions(state: PlanState): void {
 
 /** Returns the nodes that evict from an in-memory cache after a write, or store a written row in one. */
 export function findCacheChanges(state: PlanState): readonly Change[] {
-  const evictions = [...findEvictions(state)]
-    .filter(([node]) => findFillers(state.code, node).length > 0 || looksLikeCache(node))
+  const changes = [...findChangesAfterWrite(state)]
+    .filter(([node]) => changesCache(state.code, node))
     .map(([node, calls]) => ({ node, calls }));
-  return [...evictions, ...findMemoizedWrites(state).map((node) => ({ node, calls: [] }))];
+  return [...changes, ...findMemoizedWrites(state).map((node) => ({ node, calls: [] }))];
 }
 
-/** Returns nodes such as `cache.delete(id)` that clear shared state after the first write, each with the calls that lead to it. */
-function findEvictions({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonly ts.Node[]> {
+/** Returns the changes to in-memory caches that a function makes, also through its callees. */
+export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.Node[] {
+  const { found, search } = createSearch(code, []);
+  search(fn, 0, []);
+  return [...found.keys()].filter((node) => changesCache(code, node));
+}
+
+/** A function that fills a cache with what it has just read counts as that read. */
+function changesCache(code: Code, node: ts.Node): boolean {
+  if (clearedObjectOf(node) !== null) return findFillers(code, node).length > 0 || looksLikeCache(node);
+  return looksLikeCache(node) && !findFillers(code, node).some((fn) => fn === enclosingFunction(node));
+}
+
+/** Returns nodes such as `cache.delete(id)` that change shared state after the first write, each with the calls that lead to it. */
+function findChangesAfterWrite({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonly ts.Node[]> {
   const write = steps.find(isWrite);
-  const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
+  const { found, search } = createSearch(
+    code,
+    steps.filter(({ kind }) => kind === 'external').map(({ node }) => node),
+  );
+  const levels = write === undefined ? [] : levelsOf(write);
+  // Skip code inside an existing transaction: it already runs before the commit.
+  for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
+    for (const root of frame.statements ?? [frame.fn]) search(root, node.end, []);
+  return found;
+}
+
+interface Search {
+  /** The changes so far, each with the calls that lead to it. */
+  readonly found: ReadonlyMap<ts.Node, readonly ts.Node[]>;
+  /** Searches the part of `root` that begins at the position `from`. */
+  readonly search: (root: ts.Node, from: number, calls: readonly ts.Node[]) => void;
+}
+
+function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
+  const seen = new Set<ts.Node>(skipped);
   const found = new Map<ts.Node, readonly ts.Node[]>();
-  const search = (root: ts.Node, from: number, calls: readonly ts.Node[]): void => {
+  const isChange = (node: ts.Node): boolean =>
+    (clearedObjectOf(node) ?? filledObjectOf(node)) !== null &&
+    !(ts.isCallExpression(node) && findChain(code, node) !== null);
+  const search: Search['search'] = (root, from, calls) => {
     for (const node of actionsBelow(root)) {
       if (node.pos >= from && !seen.has(node)) {
         if (code.generatedName(node) === 'afterCommit') continue;
         const functions = calleeFunctions(code, node);
-        if (
-          functions.length === 0 &&
-          clearedObjectOf(node) !== null &&
-          !(ts.isCallExpression(node) && findChain(code, node) !== null)
-        )
-          found.set(node, calls);
+        if (functions.length === 0 && isChange(node)) found.set(node, calls);
         for (const fn of functions.filter((each) => !seen.has(each) && seen.add(each).has(each)))
           search(fn, 0, [...calls, node]);
       }
       search(node, from, calls);
     }
   };
-  const levels = write === undefined ? [] : levelsOf(write);
-  // Skip code inside an existing transaction: it already runs before the commit.
-  for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
-    for (const root of frame.statements ?? [frame.fn]) search(root, node.end, []);
-  return found;
+  return { found, search };
 }
 
 /** Returns the eviction's statement, with its `if`, if it can be deferred. Null if, say, a caller also uses that cache. */

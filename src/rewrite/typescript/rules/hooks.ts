@@ -13,6 +13,7 @@ import {
   fileOf,
   isPublish,
   isQuery,
+  isWrite,
   levelsOf,
   rangeOf,
   sharesLoop,
@@ -26,6 +27,8 @@ import { findLookups, usesCache } from '../trace/lookups.js';
 import { isCallOnLocalValue, mainEffectOf, startsWork } from '../trace/outside-effects.js';
 import { useOf } from '../trace/uses.js';
 import { seesOtherValues } from './default-places.js';
+import { findCacheChangesIn } from './evictions.js';
+import { endsOf } from '../trace/origins.js';
 import { modeOf } from './deferral.js';
 import { canDeferInHook, deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
@@ -45,13 +48,33 @@ export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRew
     .flatMap(({ file }) => {
       const source = code.project.source(file);
       return source === null ? [] : hooksIn(source, hooks);
-    });
+    })
+    .flatMap((node) => resolveHook(code, node));
 }
 
-const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly FunctionNode[] => {
-  const found: FunctionNode[] = [];
+/** The names under which a function is registered elsewhere, as in `Order.afterCreate(forget)`. */
+const referenceNames = new WeakMap<FunctionNode, readonly string[]>();
+
+function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly FunctionNode[] {
+  if (isFunctionNode(node)) return [node];
+  const functions = endsOf(code, node).filter(isFunctionNode);
+  for (const fn of functions) referenceNames.set(fn, [...new Set([...hookNames(fn), ...namesAt(node)])]);
+  return functions;
+}
+
+function isPassedReference(node: ts.Node): node is ts.Expression {
+  if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
+  const { parent } = node;
+  return ts.isCallExpression(parent)
+    ? parent.arguments.includes(node)
+    : ts.isPropertyAssignment(parent) && parent.initializer === node;
+}
+
+const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly (FunctionNode | ts.Expression)[] => {
+  const found: (FunctionNode | ts.Expression)[] = [];
   walk(source, (node) => {
-    if (isFunctionNode(node) && hookNames(node).some((name) => names.test(name))) found.push(node);
+    if (!isFunctionNode(node) && !isPassedReference(node)) return;
+    if (namesAt(node).some((name) => names.test(name))) found.push(node);
   });
   return found;
 });
@@ -102,18 +125,30 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const [first] = writes;
   if (first === undefined) return [];
   const isSingleWrite = writes.length === 1 && !sharesLoop(first, first);
-  const hasOrmTransaction =
-    first.orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(first.node.getText());
   const followsCommit = (hook: FunctionNode): boolean =>
-    !isSingleWrite || (!hasOrmTransaction && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
-  const effects = narrowHooks(state, findHooks(state, first.orm), hookNames)
-    .filter(followsCommit)
+    !isSingleWrite || (!hasOrmTransaction(first) && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
+  const hooks = narrowHooks(state, findHooks(state, first.orm), hookNames).filter(followsCommit);
+  const effects = hooks
     .flatMap((hook) => stepsOf(code, hook))
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
+  const cacheChanges = hooks.flatMap((hook) => findCacheChangesIn(code, hook));
   const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
   const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
-  return [...effects.map(({ node }) => node), ...commitHooks];
+  return [...effects.map(({ node }) => node), ...cacheChanges, ...commitHooks];
+}
+
+/** True if one of these writes may run a hook that makes a further write, which then commits apart from it. */
+export function hasWritingHook(state: PlanState, writes: readonly QueryStep[]): boolean {
+  const write = writes.find((each) => !hasOrmTransaction(each));
+  if (write === undefined) return false;
+  const hooks = narrowHooks(state, findHooks(state, write.orm), hookNames);
+  return hooks.some((hook) => stepsOf(state.code, hook).some(isWrite));
+}
+
+/** TypeORM's `save` runs its hooks inside a transaction of its own. */
+function hasOrmTransaction({ orm, node }: QueryStep): boolean {
+  return orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(node.getText());
 }
 
 function isCommitHook(node: ts.Node): boolean {
@@ -193,7 +228,11 @@ const sourcesWithHooks = oncePerService((code, names: RegExp): readonly Source[]
 });
 
 /** Returns the names that may register a function as a hook: its own, its decorators', and `pre`, `save`, `pre:save` for `.pre('save', fn)`. */
-function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
+function hookNames(fn: FunctionNode): readonly string[] {
+  return referenceNames.get(fn) ?? namesAt(fn);
+}
+
+function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
   const { parent } = fn;
   const registered = ts.isCallExpression(parent)
     ? [
@@ -202,5 +241,6 @@ function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
       ]
     : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
+  if (ts.isExpression(named) && !isFunctionNode(named)) return registered;
   return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
 }

@@ -355,7 +355,7 @@ const findTimedTables = oncePerService(({ context: { workspace, service } }, _: 
 );
 
 /** Whether two inserts would get the same time from PostgreSQL in one transaction. */
-export function wouldTie(code: Code, one: RowChange, other: RowChange): boolean {
+function wouldTie(code: Code, one: RowChange, other: RowChange): boolean {
   const { step, table } = one;
   if (one.kind !== 'insert' || other.kind !== 'insert' || table !== other.table) return false;
   return (

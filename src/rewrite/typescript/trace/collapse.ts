@@ -3,7 +3,7 @@ import { isAsync } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { isListValue } from './external-calls.js';
 import { isForEach } from './flow.js';
-import { effectsOf, isCallOnLocalValue } from './outside-effects.js';
+import { effectsOf, isCallOnLocalValue, isReadEffect } from './outside-effects.js';
 import { isPublish, isQuery, type Frame, type Step } from './trace.js';
 import { useOf } from './uses.js';
 
@@ -26,8 +26,12 @@ export function collapseSteps(
         (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isCallOnLocalValue(code, step))));
   const hasKnownEffect = (step: Step): boolean =>
     step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
+  const changesOutside = (step: Step): boolean =>
+    step.kind === 'external' &&
+    (step.role === 'answer' || effectsOf(code, step).some((each) => each !== 'unknown' && !isReadEffect(each)));
   const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
-  if (isValue && inner.every(isPlainValue)) return inner.filter((step) => step.kind !== 'external');
+  if (isValue && inner.every(isPlainValue) && !inner.some(changesOutside))
+    return inner.filter((step) => step.kind !== 'external');
   // The merged role is 'broker' if the call only connects or disconnects, perhaps with timers. Otherwise it is the first of the list below.
   const onlyConnects = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
   const role = onlyConnects

@@ -27,6 +27,7 @@ const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async
 const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
 const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
+const RESPONSE_ENDS = /^(?:jsonp?|send(?:Status|File)?|end|redirect|render|download)$/;
 
 /** Returns the call's role (see `ExternalStep`), such as 'timer' for `setTimeout` or 'other' for `axios.post`. Null if it has no outside effect. */
 export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
@@ -53,6 +54,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
     BROKER_SET_UP.test(method) ||
     /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
     (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
+  if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
   if (kind === 'value' && !isStarted)
     return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
   if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
@@ -73,6 +75,15 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** True for a call that ends an HTTP response, whatever the response is named and whatever becomes of the result. */
+function sendsResponse(call: ts.CallExpression, callee: ResolvedCall['callee']): boolean {
+  if (!RESPONSE_ENDS.test(methodOf(call))) return false;
+  if (callee.kind === 'external' && /^(?:express|fastify|restify)\b/.test(callee.module)) return true;
+  const text = call.expression.getText();
+  const setsStatus = /\.(?:status|code|writeHead)\(/.test(text);
+  return setsStatus || (RESPONSES.test(text) && call.arguments.length > 0 && !isAwaitedResult(call));
 }
 
 /** True for `setTimeout(() => controller.abort(), ms)`, which has no external effect of its own. */

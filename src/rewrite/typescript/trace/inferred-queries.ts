@@ -1,3 +1,4 @@
+import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, unwrap } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
@@ -26,12 +27,7 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   if (orm !== undefined && ts.isPropertyAccessExpression(callee) && isOnJoinedSql(code, node))
     return { kind: 'query', node, orm, action: 'write', root: callee.expression, enlistment: 'pool', isLazy: true };
   if (orm?.modelMethods?.test(methodOf(node)) !== true || !ts.isPropertyAccessExpression(callee)) return null;
-  // The analysis names the module 'database' for a row whose model it has lost track of.
-  const isUnknown =
-    resolved?.callee.kind === 'unknown'
-      ? resolved.callee.isOfLanguage !== true
-      : resolved?.callee.kind === 'external' && resolved.callee.module === 'database';
-  if (resolved === undefined || !isUnknown) return null;
+  if (resolved === undefined || !isUnresolved(resolved)) return null;
   const root = callee.expression;
   const isEnlisted = code.generatedName(unwrap(root)) === 'enlist';
   const isWrite = resolved.effects.write;
@@ -54,6 +50,13 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   // The receiver still needs `enlist`. 'no' is the user's answer that it is not a model.
   if (!isPlainPath(root) || verdict.answerTo(modelQuestionId(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
+}
+
+/** True for a call on an object of unknown origin. The analysis names the module 'database' for a row whose model it has lost track of. */
+export function isUnresolved(call: ResolvedCall | undefined): boolean {
+  const callee = call?.callee;
+  if (callee?.kind === 'unknown') return callee.isOfLanguage !== true;
+  return callee?.kind === 'external' && callee.module === 'database';
 }
 
 /** True for `sql.file(…)` on the service's only Postgres.js client, which must then be the joined client that its ORM uses. */
