@@ -30,7 +30,7 @@ describe('the API level', () => {
   ])('rises with an update, unless the team keeps its old %s', async (name, release, outbox) => {
     const project = copyProject({ release });
     const file = `${outbox}/${name}`;
-    const edited = readText(project, file).replaceAll(';\n', '; // ours\n');
+    const edited = readText(project, file).replaceAll(';\n', '; ours();\n');
     editFile(project, file, () => edited);
     expect((await run(project, ['update', '--write'])).exitCode).toBe(1);
     editFile(project, file, () => edited);

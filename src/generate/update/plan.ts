@@ -17,6 +17,7 @@ import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
+import { withOwnValues } from './own-values.js';
 import { renderAgain } from './render.js';
 import { planWiring } from '../../scaffold/symfony/plan-wiring.js';
 import { sharersOf } from '../../scaffold/node/runtime-kind.js';
@@ -190,12 +191,13 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
   if (isSame(yours, theirs)) return { base: theirs };
   if (base === null) return { note: 'not-recorded' };
   if (isSame(base, theirs) || conflictLines(yours).length > 0) return { base };
-  if (isSame(yours, base)) return { after: theirs, base: theirs };
+  const own = withOwnValues(file, { base, yours, theirs });
+  if (isSame(yours, own.base)) return { after: own.theirs, base: theirs };
   return {
     after: mergeTexts({
-      base: await formattedLike(workspace, { file, text: base, yours }),
-      yours,
-      theirs,
+      ...own,
+      file,
+      base: await formattedLike(workspace, { file, text: own.base, yours }),
       label: `outboxify ${version()}`,
     }),
     base: theirs,

@@ -43,7 +43,7 @@ export function readRoutedTypes(text: string): readonly string[] | null {
   return names?.every((name) => name !== null) ? names : null;
 }
 
-function findRoutes(text: string): ts.ObjectLiteralExpression | null {
+export function findRoutes(text: string): ts.ObjectLiteralExpression | null {
   const source = ts.createSourceFile('routes.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
   for (const statement of source.statements) {
     if (!ts.isVariableStatement(statement)) continue;
