@@ -18,9 +18,18 @@ export const sharedRelease: Release = { ...thirdRelease, folder: path.join(third
 export const fourthRelease: Release = { version: '0.4.0', folder: path.resolve('fixtures/release-0.4.0') };
 export const fourthSymfonyRelease: Release = { ...fourthRelease, folder: path.join(fourthRelease.folder, 'symfony') };
 export const packageRelease: Release = { ...fourthRelease, folder: path.join(fourthRelease.folder, 'package') };
+export const fifthRelease: Release = { version: '0.5.0', folder: path.resolve('fixtures/release-0.5.0') };
+export const fifthSymfonyRelease: Release = { ...fifthRelease, folder: path.join(fifthRelease.folder, 'symfony') };
+export const fifthPackageRelease: Release = { ...fifthRelease, folder: path.join(fifthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease];
+export const symfonyReleases = [symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease];
+
+/** Quiet scopes, which came with 0.5.0, keep the id out of the body. */
+export function hasIdsInHeaders({ version }: Release): boolean {
+  return version.localeCompare('0.5.0', 'en', { numeric: true }) >= 0;
+}
 
 export const evidenceFile = '.outboxify/evidence.json';
 
@@ -53,28 +62,35 @@ export function readOriginals({ folder }: Release): [file: string, text: string]
 const hourInMs = 3_600_000;
 const startOfTests = Math.floor(Date.now() / 1_000) * 1_000;
 
-/** Returns the instant of the cut-over in a project's evidence. */
+interface Evidence {
+  readonly records: readonly { kind: string; recordedAt: string; details: { instant?: string } }[];
+}
+
+/** Returns the instant of the cut-over in a project's evidence. It is empty for a project that had recovery from the start. */
 export function readCutOver(project: string): string {
-  const { records } = readJson<{ records: { kind: string; details: { instant?: string } }[] }>(project, evidenceFile);
+  const { records } = readJson<Evidence>(project, evidenceFile);
   return records.findLast(({ kind }) => kind === 'cut-over')?.details.instant ?? '';
 }
 
 /**
- * Moves every UTC timestamp in a text so that the cut-over was `hours` ago. Evidence expires, and `ops` looks back
+ * Moves every UTC timestamp in a text so that the cut-over, or else the first evidence, was `hours` ago.
+ * Evidence expires, and `ops` looks back
  * a number of days by the database's clock, so the stored dates would make the results depend on today's date.
  */
 function withAge({ folder }: Release, text: string, hours: number): string {
-  const cutOverSecond = Math.floor(Date.parse(readCutOver(path.join(folder, 'project'))) / 1_000) * 1_000;
-  const offset = startOfTests - hours * hourInMs - cutOverSecond;
+  const project = path.join(folder, 'project');
+  const instant = readCutOver(project) || (readJson<Evidence>(project, evidenceFile).records[0]?.recordedAt ?? '');
+  const offset = startOfTests - hours * hourInMs - Math.floor(Date.parse(instant) / 1_000) * 1_000;
   return text.replace(/(\d{4}-\d\d-\d\d)([T ])(\d\d:\d\d:\d\d)/g, (_, day: string, separator: string, time: string) =>
     new Date(Date.parse(`${day}T${time}Z`) + offset).toISOString().slice(0, 19).replace('T', separator),
   );
 }
 
-/** Returns a temporary copy of the project that the release left. */
-export function copyProject({ release = firstRelease, ageInHours = 1 } = {}): string {
+/** Returns a temporary copy of the project that the release left. `isRewritten` adds the further forms of rewrite in `rewritten/`. */
+export function copyProject({ release = firstRelease, ageInHours = 1, isRewritten = false } = {}): string {
   const project = temporaryProject({});
   cpSync(path.join(release.folder, 'project'), project, { recursive: true });
+  if (isRewritten) cpSync(path.join(release.folder, 'rewritten'), project, { recursive: true });
   editFile(project, evidenceFile, (text) => withAge(release, text, ageInHours));
   return project;
 }

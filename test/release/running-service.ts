@@ -26,14 +26,15 @@ export interface RunningService {
   /** Returns an instance of a class of the project, such as `returns/returns.service#ReturnsService`. */
   create<Instance>(name: string, entity: string): Instance;
   pack(id: string, recipient: string): Promise<void>;
+  /** An event from `emitted` arrives with its headers. */
   onParcelPacked(event: ParcelPacked): Promise<void>;
   /** Runs the generated relay until `assertDone` stops throwing. */
   relayUntil(assertDone: () => Promise<void>): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Starts the project's Nest module, with the functions that the release generated. */
-export async function startService(folder: string, databaseUrl: string): Promise<RunningService> {
+/** Starts the project's Nest module, with the functions that the release generated. With `hasHeaders`, the client takes records as RabbitMQ's does. */
+export async function startService(folder: string, databaseUrl: string, hasHeaders = false): Promise<RunningService> {
   const load = createRequire(path.join(folder, 'dist/main.js'));
   load('reflect-metadata');
   const typeorm = load('typeorm') as { DataSource: typeof DataSource };
@@ -41,9 +42,13 @@ export async function startService(folder: string, databaseUrl: string): Promise
 
   const emitted: Emitted[] = [];
   let failure: Error | null = null;
-  const client = createClient(load('@nestjs/microservices'), (message) => {
+  const microservices = load('@nestjs/microservices') as typeof Microservices;
+  const contexts = new WeakMap<ParcelPacked, unknown>();
+  const serializer = hasHeaders ? new (load('@nestjs/microservices/serializers').RmqRecordSerializer)() : undefined;
+  const client = createClient(microservices, serializer, ({ pattern, data, options }) => {
     if (failure !== null) throw failure;
-    emitted.push(message);
+    emitted.push({ pattern, data });
+    if (options !== undefined) contexts.set(data, new microservices.RmqContext([{ properties: options }, {}, pattern]));
   });
   // The module's own client is never used, so it does not connect.
   const application = await load('@nestjs/core').NestFactory.createApplicationContext(load('./app.module').AppModule, {
@@ -59,7 +64,10 @@ export async function startService(folder: string, databaseUrl: string): Promise
     return Object.assign(instance, { moduleRef: { get: () => dataSource } });
   }
   const parcels = create<Pick<RunningService, 'pack'>>('parcels/parcels.service#ParcelsService', 'Parcel');
-  const labels = create<Pick<RunningService, 'onParcelPacked'>>('labels/labels.controller#LabelsController', 'Label');
+  const labels = create<{ onParcelPacked(event: ParcelPacked, context: unknown): Promise<void> }>(
+    'labels/labels.controller#LabelsController',
+    'Label',
+  );
 
   async function relayUntil(assertDone: () => Promise<void>): Promise<void> {
     const runtime = existsSync(path.join(folder, 'src/outbox/runtime')) ? './outbox/runtime' : './outbox';
@@ -69,7 +77,7 @@ export async function startService(folder: string, databaseUrl: string): Promise
       [typeorm.DataSource, dataSource],
       ['EVENTS', client],
     ]);
-    const options = readRelayOptions({ OUTBOX_CUT_OVER_AT: readCutOver(folder) });
+    const options = readRelayOptions({ OUTBOX_CUT_OVER_AT: readCutOver(folder) || '2000-01-01T00:00:00Z' });
     const find = (token: unknown): unknown => providers.get(token);
     const metrics = new RelayMetrics();
     // Since 0.4.0, the relay's entry passes its parts to the run time.
@@ -98,7 +106,7 @@ export async function startService(folder: string, databaseUrl: string): Promise
     failWith: (error) => void (failure = error),
     create,
     pack: (id, recipient) => parcels.pack(id, recipient),
-    onParcelPacked: (event) => labels.onParcelPacked(event),
+    onParcelPacked: (event) => labels.onParcelPacked(event, contexts.get(event)),
     relayUntil,
     close: () => application.close(),
   };
@@ -106,12 +114,13 @@ export async function startService(folder: string, databaseUrl: string): Promise
 
 function createClient(
   { ClientProxy }: typeof Microservices,
-  send: (message: Emitted) => void,
+  serializer: Microservices.Serializer | undefined,
+  send: (message: Emitted & { readonly options?: object }) => void,
 ): Microservices.ClientProxy {
   class RecordingClient extends ClientProxy {
     constructor() {
       super();
-      this.initializeSerializer({});
+      this.initializeSerializer({ serializer });
     }
 
     async connect(): Promise<void> {}
@@ -126,8 +135,8 @@ function createClient(
       throw new Error('The recording client takes events only.');
     }
 
-    protected async dispatchEvent<Result>({ pattern, data }: Emitted): Promise<Result> {
-      send({ pattern, data });
+    protected async dispatchEvent<Result>(packet: Emitted): Promise<Result> {
+      send(this.serializer.serialize(packet));
       return undefined as Result;
     }
   }

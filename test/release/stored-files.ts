@@ -72,14 +72,15 @@ export function describeStoredFiles(release: Release): void {
       });
     });
 
-    it('loses its figures after a week and keeps its cut-over', async () => {
+    it('loses its figures after a week and keeps its cut-over, if it needed one', async () => {
       const project = copyProject({ release, ageInHours: 8 * 24 });
+      const cutOver = readCutOver(project) || null;
       const gates = expect.arrayContaining([
-        expect.objectContaining({ id: 'cut-over', met: true }),
+        ...(cutOver === null ? [] : [expect.objectContaining({ id: 'cut-over', met: true })]),
         expect.objectContaining({ id: 'relay-stable', met: false }),
       ]);
       expect(await runOk(project, ['status'])).toMatchObject({
-        services: [{ cutOver: readCutOver(project) }],
+        services: [{ cutOver }],
         handlers: expect.arrayContaining([expect.objectContaining({ name: 'ParcelsService.pack', gates })]),
       });
     });

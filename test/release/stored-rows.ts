@@ -1,7 +1,18 @@
+import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Service } from '../services/service.js';
 import { runOk } from './command-line.js';
-import { copyProject, evidenceFile, query, readJson, readText, restoreDatabase, type Release } from './fixture.js';
+import {
+  copyProject,
+  evidenceFile,
+  hasIdsInHeaders,
+  query,
+  readCutOver,
+  readJson,
+  readText,
+  restoreDatabase,
+  type Release,
+} from './fixture.js';
 
 interface StoredRows {
   /** The error of the one failed row. */
@@ -15,8 +26,14 @@ const inbox = { consumers: [{ consumer: 'parcels.LabelsController.onParcelPacked
 /** Declares the tests that open the rows which a release stored for the Node project. */
 export function describeStoredRows(release: Release, database: Service, { lastError, pending }: StoredRows): void {
   describe.skipIf(!database.available)(`the tables and rows of ${release.version}`, () => {
+    const hasCutOver = readCutOver(path.join(release.folder, 'project')) !== '';
     const figures = {
-      outbox: { pending: { count: pending.length }, sent: { count: 2 }, failed: { count: 1 }, cutOver: { count: 1 } },
+      outbox: {
+        pending: { count: pending.length },
+        sent: { count: 2 },
+        failed: { count: 1 },
+        cutOver: { count: hasCutOver ? 1 : 0 },
+      },
       inbox,
     };
     const failedId = /VALUES \('([^']+)'.*, 'failed', 2, /.exec(readText(release.folder, 'database.sql'))?.[1] ?? '';
@@ -45,16 +62,17 @@ export function describeStoredRows(release: Release, database: Service, { lastEr
 
     it('are read by ops', async () => {
       const failed = { id: failedId, type: 'parcel.packed', attempts: 2, lastError };
+      const idInBody = hasIdsInHeaders(release) ? {} : { eventId: failedId };
       expect(await run('ops', 'lag')).toMatchObject(figures);
       expect(await run('ops', 'failed')).toMatchObject({ messages: [failed] });
       expect(await run('ops', 'show', failedId)).toMatchObject({
-        outbox: { ...failed, payload: { eventId: failedId, parcelId: 'failed', recipient: 'Zoë "Z" Müller' } },
+        outbox: { ...failed, payload: { ...idInBody, parcelId: 'failed', recipient: 'Zoë "Z" Müller' } },
       });
     });
 
     it('are changed by ops retry and by no second cut-over', async () => {
       expect(await run('ops', 'retry', failedId, '--write')).toMatchObject({ rows: 1 });
-      expect(await run('ops', 'cut-over', '--write')).toMatchObject({ rows: 0 });
+      if (hasCutOver) expect(await run('ops', 'cut-over', '--write')).toMatchObject({ rows: 0 });
       expect(
         await query(
           database.url,

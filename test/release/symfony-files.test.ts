@@ -7,6 +7,7 @@ import { run, runOk } from './command-line.js';
 import {
   copyProject,
   editFile,
+  fifthSymfonyRelease,
   fourthSymfonyRelease,
   readCutOver,
   readOriginals,
@@ -22,6 +23,7 @@ describe.each([
   ['0.2.0', 'with its run time moved', release],
   ['0.3.0', 'as it is', thirdSymfonyRelease],
   ['0.4.0', 'as it is', fourthSymfonyRelease],
+  ['0.5.0', 'as it is', fifthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });
@@ -41,7 +43,7 @@ describe.each([
       problems: state === 'as it is' ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
     expect(await runOk(project, ['status'])).toMatchObject({
-      services: [{ relay: true, cutOver: readCutOver(project) }],
+      services: [{ relay: true, cutOver: readCutOver(project) || null }],
     });
     await runOk(project, ['plan']);
     expect(readText(project, 'OUTBOX-MIGRATION.md')).toMatch(/^- \[x\] .*RoomService\.close --to dual-publish/m);

@@ -6,10 +6,14 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runOk } from '../release/command-line.js';
 import {
   copyProject,
+  fifthRelease,
+  firstRelease,
   fourthRelease,
+  hasIdsInHeaders,
   query,
   readCutOver,
   restoreDatabase,
+  secondRelease,
   sharedRelease,
   thirdRelease,
   type Release,
@@ -29,12 +33,12 @@ const readPending = (): Promise<{ message_type: string; payload: object }[]> =>
 
 async function start(release: Release, folder: string): Promise<RunningService> {
   await restoreDatabase(database.url, release);
-  const running = await startService(folder, database.url);
+  const running = await startService(folder, database.url, hasIdsInHeaders(release));
   onTestFinished(() => running.close());
   return running;
 }
 
-const releases = [...repetitions(thirdRelease), fourthRelease];
+const releases = [...repetitions(thirdRelease, fourthRelease), fifthRelease];
 
 for (const release of releases) describeJsonOutput(release, database);
 
@@ -89,6 +93,30 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
     ]);
   });
 });
+
+it
+  .skipIf(!database.available)
+  .each([...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease), fourthRelease])(
+  'the project of $version with every form of rewrite compiles after update, and its events arrive once',
+  async (release) => {
+    const folder = copyProject({ release, isRewritten: true });
+    await runOk(folder, ['update', '--write']);
+    linkPackages(folder);
+    expect(compile(folder)).toEqual([]);
+    const running = await start(release, folder);
+    await query(database.url, 'TRUNCATE outbox, labels');
+    await running.pack('new', 'Ada');
+    await running
+      .create<{ ship(id: string): Promise<void> }>('parcels/parcels.service#ParcelsService', 'Parcel')
+      .ship('new');
+    expect((await readPending()).map((row) => row.message_type)).toEqual(['parcel.packed', 'parcel.shipped']);
+    await running.relayUntil(async () => expect(await readPending()).toEqual([]));
+    const packed = running.emitted.filter(({ pattern }) => pattern === 'parcel.packed');
+    expect(packed).toHaveLength(1);
+    for (const { data } of [...packed, ...packed]) await running.onParcelPacked(data);
+    expect(await query(database.url, 'SELECT parcel_id FROM labels')).toEqual([{ parcel_id: 'new' }]);
+  },
+);
 
 describe.skipIf(!database.available || !redis.available)('the shared run time of 0.3.0', () => {
   it('is updated for both services, and the relay then delivers the old rows and a new one', async () => {

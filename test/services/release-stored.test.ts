@@ -1,4 +1,4 @@
-import { fourthRelease, secondRelease, thirdRelease } from '../release/fixture.js';
+import { fifthRelease, fourthRelease, secondRelease, thirdRelease } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
@@ -6,7 +6,7 @@ import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 
-for (const release of [secondRelease, ...repetitions(thirdRelease), fourthRelease]) {
+for (const release of [secondRelease, ...repetitions(thirdRelease, fourthRelease), fifthRelease]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {
     lastError: 'The message is too large.',

@@ -10,11 +10,13 @@ import { run } from '../release/command-line.js';
 import {
   copyProject,
   evidenceFile,
+  fifthSymfonyRelease,
   fourthSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
   symfonyRelease,
+  symfonyReleases,
   thirdSymfonyRelease,
 } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
@@ -38,14 +40,14 @@ async function readEffects(): Promise<string[]> {
   return rows.map(({ effect }) => effect).sort();
 }
 
-async function openApp(release = symfonyRelease, dump?: string): Promise<SymfonyApp> {
+async function openApp(release = symfonyRelease, dump?: string, isRewritten = false): Promise<SymfonyApp> {
   await restoreDatabase(database.url, release, dump);
   onTestFinished(() =>
     withChannel((channel) => Promise.all([channel.deleteQueue(exchange), channel.deleteExchange(exchange)])).then(
       () => undefined,
     ),
   );
-  return new SymfonyApp(copyProject({ release }), php.url, {
+  return new SymfonyApp(copyProject({ release, isRewritten }), php.url, {
     DATABASE_URL: database.url,
     MESSENGER_TRANSPORT_DSN: `${rabbitmq.url.replace(/\/$/, '')}/%2f/${exchange}`,
   });
@@ -78,7 +80,9 @@ const missed = ['guest 4 welcome', 'room 4'];
 
 const lacksServices = !php.available || !rabbitmq.available || !database.available;
 
-describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfonyRelease), fourthSymfonyRelease])(
+describe
+  .skipIf(lacksServices)
+  .each([symfonyRelease, ...repetitions(thirdSymfonyRelease, fourthSymfonyRelease), fifthSymfonyRelease])(
   'the Symfony project of $version',
   (release) => {
     it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
@@ -121,6 +125,21 @@ describe.skipIf(lacksServices).each([symfonyRelease, ...repetitions(thirdSymfony
       await server.post('/guests/1/email', { email: 'zoe@example.org' });
       await eventually(countNoted, (count) => count === left + 1);
     });
+  },
+);
+
+it.skipIf(lacksServices).each(repetitions(...symfonyReleases))(
+  'the Symfony project of $version with every form of rewrite runs after update',
+  async (release) => {
+    const app = await openApp(release, undefined, true);
+    await app.outboxify('update', '--write');
+    await app.deploy();
+    const before = await readEffects();
+    const server = await app.serve();
+    await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
+    await server.post('/rooms/5/closure', { reason: 'painting' });
+    await deliver(app);
+    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
   },
 );
 

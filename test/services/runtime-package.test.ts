@@ -10,7 +10,14 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { npm, run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
-import { copyProject, packageRelease, query, readCutOver, restoreDatabase } from '../release/fixture.js';
+import {
+  copyProject,
+  fifthPackageRelease,
+  packageRelease,
+  query,
+  readCutOver,
+  restoreDatabase,
+} from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { eventually } from './relay-kit.js';
@@ -210,6 +217,38 @@ it.skipIf(!released.available || !redis.available)(
     );
     const bills = await query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY 1');
     expect(bills.map((row) => row.order_id)).toEqual([1, 2, 3, 4]);
+  },
+);
+
+it.skipIf(!released.available || !redis.available)(
+  'gives the service of 0.5.0 this package: a scope holds one write, and recovery sends the old row',
+  async () => {
+    const root = copyProject({ release: fifthPackageRelease });
+    expect(await runOk(root, ['update', '--write'])).toMatchObject({ reasons: [{ code: 'runtime-package-outdated' }] });
+    unpack(root);
+    for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    await restoreDatabase(released.url, fifthPackageRelease);
+    const broker = await ownBroker('redis');
+    onTestFinished(() => broker.remove());
+    const env = {
+      DATABASE_URL: released.url,
+      REDIS_URL: broker.url,
+      // The old row names the server that it was stored for.
+      OUTBOX_SAME_SERVERS: `127.0.0.1:41923=${new URL(broker.url).host}`,
+    };
+    const script = "const orders = require('./src/orders'); orders.startWorker(); orders.placeOrder(3)";
+    const child = spawn(process.execPath, ['-e', `${script}.then(require('./src/outbox').recoverOnce)`], {
+      cwd: root,
+      env,
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const readBills = () => query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY 1');
+    await eventually(readBills, ({ length }) => length === 3, 60_000);
+    expect((await readBills()).map((row) => row.order_id)).toEqual([1, 2, 3]);
+    const inOneTransaction = 'SELECT id FROM orders JOIN order_lines ON orders.xmin = order_lines.xmin WHERE id = 3';
+    expect(await query(released.url, inOneTransaction)).toEqual([]);
   },
 );
 
