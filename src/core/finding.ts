@@ -132,6 +132,10 @@ export interface Finding {
   readonly partialCommits?: readonly PartialCommit[];
   /** Set if a quiet scope stores its message. With a gap, it is still a finding at outbox-only. */
   readonly protection?: Protection;
+  /** The handler makes several writes for the event that share no transaction. Internal. */
+  readonly hasSeparateWrites?: true;
+  /** Its quiet scope states `all-writes`, and the code gives only `last-write`. Internal. */
+  readonly isProtectionLowered?: true;
 }
 
 /** How a scope can commit a write without its event: after an error, or in the middle of its work. */
@@ -148,6 +152,8 @@ export interface SafePublish extends Place {
   /** As of a finding, at outbox-only. */
   readonly partialCommits?: readonly PartialCommit[];
   readonly protection?: Protection;
+  /** Internal. */
+  readonly isProtectionLowered?: true;
   /** The function around it. Internal. */
   readonly handler: Handler | null;
   /** Internal. */

@@ -7,6 +7,15 @@ export function weakestOf(protections: readonly (Protection | undefined)[]): Pro
   return WORST_FIRST.find((each) => protections.includes(each));
 }
 
+/** Returns the protection of a quiet scope as the fields of a finding. The scope holds one write, whatever it states. */
+export function withSeparateWrites(
+  stated: Protection | undefined,
+  hasSeparateWrites: boolean,
+): { readonly protection?: Protection; readonly isProtectionLowered?: true } {
+  if (stated === 'all-writes' && hasSeparateWrites) return { protection: 'last-write', isProtectionLowered: true };
+  return stated === undefined ? {} : { protection: stated };
+}
+
 /** What a crash can leave, for reports. */
 export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
   'all-writes': 'a crash leaves all writes with their event, or none',

@@ -17,6 +17,16 @@ export interface Occurrence<E> {
   readonly rows?: readonly string[];
   /** The quiet scope that stores a publish. It stands for the writes outside it too. */
   readonly quiet?: Capture | undefined;
+  /** Of a write outside a transaction: the write before it, unless a message was published between them. */
+  readonly committedBefore?: Occurrence<WriteEffect> | undefined;
+  /** Of a write: its number among the steps of the walk. */
+  readonly step?: number;
+  /** Of a publish: the step of the write before it. A publish is kept for longer than the writes. */
+  readonly lastWrite?: number | undefined;
+  /** Of a publish: the functions down to this depth of its stack make several writes for it that commit apart. */
+  splitDepth?: number;
+  /** Of a store: the publish that a scope stores. */
+  readonly publish?: Occurrence<PublishEffect>;
   /** Of a publish that a scope holds back until this transaction is committed. `isStored`: the scope also stores it there. */
   readonly waitsFor?: { readonly transaction: Transaction; readonly commit: Commit; readonly isStored: boolean };
 }

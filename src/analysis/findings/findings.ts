@@ -12,6 +12,7 @@ import type {
 } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
+import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
@@ -245,6 +246,7 @@ function toFinding(
       ? (publish.quiet?.stage ?? 'dual-publish')
       : ('legacy' as const);
   const protection = stage === 'legacy' ? undefined : publish.quiet?.protection;
+  const hasSeparateWrites = pairs.some((pair) => (pair.publish.splitDepth ?? -1) >= depth);
   const calls = publish.stack.slice(depth);
   const isGuess =
     [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) ||
@@ -259,7 +261,8 @@ function toFinding(
     publish: out,
     writes,
     stage,
-    ...(protection && { protection }),
+    ...withSeparateWrites(protection, hasSeparateWrites),
+    ...(hasSeparateWrites && { hasSeparateWrites }),
     severity:
       stage === 'legacy' &&
       !byName &&

@@ -1,5 +1,6 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
 import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
+import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
@@ -205,7 +206,7 @@ function addStores(entry: EntryWalk, safe: Map<string, SafePublish>, joined: Rea
       destination: effect.type,
       handler,
       span: effect.span,
-      ...(effect.protection && { protection: effect.protection }),
+      ...withSeparateWrites(effect.protection, (store.publish?.splitDepth ?? -1) >= store.stack.length),
     });
   }
 }

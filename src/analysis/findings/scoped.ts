@@ -10,6 +10,7 @@ import {
 } from '../../core/finding.js';
 import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
+import { withSeparateWrites } from '../../core/protection.js';
 import { hasJoinedPool, type JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
@@ -37,7 +38,10 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
     const { handler, publish, witness } = finding;
     const protection = protectionOf(finding, scope, joinsAtPool);
     const partialCommits = protection === undefined ? findPartialCommits(finding, scope, calls) : [];
-    const partial = { ...(partialCommits.length === 0 ? {} : { partialCommits }), ...(protection && { protection }) };
+    const partial = {
+      ...(partialCommits.length === 0 ? {} : { partialCommits }),
+      ...withSeparateWrites(protection, finding.hasSeparateWrites === true),
+    };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
     if (scope.stage === 'outbox-only' && protection !== 'gap') {

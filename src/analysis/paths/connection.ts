@@ -26,7 +26,10 @@ export function endedBy(node: Extract<Node, { kind: 'open' | 'commit' | 'rollbac
 }
 
 /** Returns the context inside a scope. */
-export function insideScope(node: Extract<Node, { kind: 'scope' }>, context: Context): Context {
+export function insideScope(node: Extract<Node, { kind: 'scope' }>, outer: Context): Context {
+  const isTransaction =
+    node.isOfConnection === true && node.capture?.protection === undefined && node.transaction.isDispatch !== true;
+  const context = isTransaction ? { ...outer, isInTransaction: true } : outer;
   if (node.flushes !== true && node.capture === undefined) return context;
   if (node.capture?.classes === 'call' && !context.captures.some(listsClientCall)) return context;
   const end = { span: node.transaction.site.span, line: node.line, isEnd: true };

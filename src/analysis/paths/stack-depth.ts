@@ -3,7 +3,10 @@ import type { CallNode } from '../domain/effects.js';
 import type { Pair } from '../domain/occurrences.js';
 
 /** Returns the length of the common prefix of the write's and the publish's call stacks. */
-export function commonStackDepth({ write, publish }: Pick<Pair, 'write' | 'publish'>): number {
+export function commonStackDepth({
+  write,
+  publish,
+}: Record<'write' | 'publish', Pick<Pair['write'], 'stack'>>): number {
   let parting = 0;
   while (parting < publish.stack.length && publish.stack[parting] === write.stack[parting]) parting += 1;
   return parting;

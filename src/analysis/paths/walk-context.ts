@@ -16,6 +16,8 @@ export interface Context {
   } | null;
   /** A transaction around ends with a flush. */
   readonly flushes: boolean;
+  /** A callback transaction of the code is open on Doctrine's connection. */
+  readonly isInTransaction?: boolean;
   /** The generated scopes around, outermost first. */
   readonly captures: readonly OpenCapture[];
   /** Transactions that others have begun. */

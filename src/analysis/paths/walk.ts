@@ -33,6 +33,7 @@ import {
   type Status,
 } from './path-state.js';
 import { besideWrites, relatedPairs } from './related-pairs.js';
+import { findCommittedBefore, findSplitDepth } from './separate-writes.js';
 import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
 import type { Walk } from './walk-result.js';
 
@@ -332,9 +333,14 @@ class Walker {
       transaction,
       isElsewhere: transaction !== null && !state.open.has(transaction),
       during: state.open,
+      step: this.visited,
+      committedBefore: findCommittedBefore({ effect, transaction }, state, context),
     };
     this.writes.push(occurrence);
     for (const publish of state.publishes.keys) {
+      // A message that is sent ahead of all writes announces those that follow.
+      if (publish.lastWrite === undefined)
+        publish.splitDepth = Math.max(publish.splitDepth ?? -1, findSplitDepth([occurrence], publish));
       // A loop over rows that publishes each, and marks it then or all of them behind the loop, is a relay at work.
       const mark = findRelayMark(this.around, occurrence, publish);
       const isOfRelay =
@@ -393,7 +399,6 @@ class Walker {
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const captured = capturedBy(effect, context);
     const transaction = captured === null ? null : outermostTransaction(state);
-    if (captured?.store != null) this.stores.push({ ...captured.store, transaction });
     const waitsFor =
       captured === null || transaction === null
         ? undefined
@@ -405,8 +410,11 @@ class Walker {
       stack: context.stack,
       transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context),
       rows: context.rows.length === 0 ? undefined : context.rows,
+      lastWrite: state.writes.keys.at(-1)?.step,
+      splitDepth: findSplitDepth(state.writes.keys, context),
     };
     this.publishes.push(occurrence);
+    if (captured?.store != null) this.stores.push({ ...captured.store, transaction, publish: occurrence });
     if (captured?.isSent === false) this.onlyStored.add(occurrence);
     if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction)))
       this.stored.add(occurrence);

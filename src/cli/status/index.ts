@@ -10,6 +10,7 @@ import { readProgress } from '../progress.js';
 import { olderServices } from '../../generate/update/render.js';
 import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
+import { findLoweredHandlers, loweredLines } from './lowered.js';
 import { findRewritesToRedo, redoLines } from './redo.js';
 import { statusText, toJsonStatus } from './text.js';
 
@@ -31,12 +32,23 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
       `'${printable(file)}' is not a proof that this version can read. Delete it and run 'outboxify prove' again.`,
     );
   const redo = await findRewritesToRedo({ ...context, analysis });
+  const lowered = findLoweredHandlers(analysis.result);
   if (options.format === 'json') {
-    out.print(JSON.stringify({ ...toJsonStatus(progress), ...(redo.length === 0 ? {} : { redo }) }, null, 2));
+    out.print(
+      JSON.stringify(
+        {
+          ...toJsonStatus(progress),
+          ...(redo.length === 0 ? {} : { redo }),
+          ...(lowered.length === 0 ? {} : { lowered }),
+        },
+        null,
+        2,
+      ),
+    );
     return exitCode.ok;
   }
   out.print(statusText(progress, out.style));
-  for (const line of redoLines(redo)) out.print(line);
+  for (const line of [...redoLines(redo), ...loweredLines(lowered)]) out.print(line);
   if (why !== null) out.note(`No live figures: ${why}`);
   const older = olderServices(context);
   if (older.length > 0) out.note(`Newer templates for the generated code of ${older.join(', ')}: outboxify update`);
