@@ -1,7 +1,9 @@
 // Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/contributing.md.
-//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--close] [--plain] [--defaults] [--surroundings] [--out <folder>]
+//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--close] [--plain] [--defaults] [--surroundings] [--shrink 2] [--out <folder>]
 // `--count` is per ORM. The pool is joined, unless `--enlist` has each query enlisted. Each difference is written to a file in `--out`. Exits with 1 if there is one.
+// `--shrink` is how many differences of each batch are shrunk.
 // `--close` asks for one transaction instead of a quiet scope. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
+// Quiet scopes also get the hazards of test/oracle/hazards.ts. In the default campaign, every tenth seed has concurrent requests.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
 // `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
 import { fork } from 'node:child_process';
@@ -25,14 +27,25 @@ else await work();
 
 async function work() {
   const { contendedFrom, programsFrom, ruleOf, runBatch, subscribersFrom } = await load('campaign.ts');
-  const { asSubscriber } = await load('contention.ts');
+  const { asSubscriber, contendedOrms, withContendedHazard } = await load('contention.ts');
   const { withShapes } = await load('shapes.ts');
   const { withDefaults } = await load('defaults.ts');
   const { withSurroundings } = await load('surroundings.ts');
+  const { withHazards } = await load('hazards.ts');
   process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
     const programs = generate(first, count, batch.orm, batch.isJoined, batch.tenancy).map((each) => (concurrent && subscribers ? asSubscriber(each) : { ...each, closesGaps }));
-    const report = await runBatch({ ...batch, programs: plain || batch.by === 'hand' ? programs : programs.map(defaults ? withDefaults : surroundings ? withSurroundings : withShapes), shrink: concurrent ? 0 : 2 });
+    const isPlain = plain || batch.by === 'hand';
+    const shaped = isPlain ? programs : programs.map(defaults ? withDefaults : surroundings ? withSurroundings : withShapes);
+    const isQuiet = !isPlain && !closesGaps && !subscribers && batch.isJoined;
+    // Requests that wait for each other would exceed a pool's timeout.
+    const mixesConcurrent = !defaults && !surroundings && batch.poolTimeout === undefined && contendedOrms.includes(batch.orm);
+    const addHazards = (program) => {
+      if (concurrent) return withContendedHazard(program, batch.orm);
+      if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program);
+      return withContendedHazard(withShapes(contendedFrom(program.seed, 1, batch.orm, true)[0]), batch.orm);
+    };
+    const report = await runBatch({ ...batch, programs: isQuiet ? shaped.map(addHazards) : shaped, shrink: concurrent ? 0 : batch.shrink });
     process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
   });
   process.on('disconnect', () => process.exit());
@@ -41,7 +54,7 @@ async function work() {
 
 async function main() {
   const { orms } = await load('orms.ts');
-  const defaults = { orms: Object.keys(orms).join(), count: '420', seed: '1', workers: '2', by: 'tool', out: path.join(tmpdir(), 'outboxify-oracle') };
+  const defaults = { orms: Object.keys(orms).join(), count: '420', seed: '1', workers: '2', shrink: '2', by: 'tool', out: path.join(tmpdir(), 'outboxify-oracle') };
   const options = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]));
   const { values } = parseArgs({ options: { ...options, subscribers: { type: 'boolean' }, concurrent: { type: 'boolean' }, defaults: { type: 'boolean' }, surroundings: { type: 'boolean' }, close: { type: 'boolean' }, plain: { type: 'boolean' }, enlist: { type: 'boolean' } } });
   const { contendedOrms } = await load('contention.ts');
@@ -53,6 +66,7 @@ async function main() {
   if (unknown !== undefined) refuse(`Unknown ORM '${unknown}'. Choose from ${defaults.orms}.`);
   if (!['tool', 'hand'].includes(values.by)) refuse(`--by is '${values.by}'. Give 'tool' or 'hand'.`);
   for (const name of ['count', 'seed', 'workers']) if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
+  if (!/^\d+$/.test(values.shrink)) refuse(`--shrink is '${values.shrink}'. Give a whole number.`);
   installTestTools();
   const ask = await startKeeper();
   const batches = names.flatMap((orm, at) => batchesOf(orm, orms[orm], Number(values.seed) + at * Number(values.count), Number(values.count)));
@@ -60,6 +74,12 @@ async function main() {
   const settings = Object.keys(tenancies);
   const withTenants = batches.filter(({ orm, engine }) => values.concurrent && !values.enlist && engine === 'postgresql' && tenantOrms.includes(orm));
   for (const [at, batch] of withTenants.entries()) if (at % 2 === 1) batch.tenancy = settings[at % settings.length];
+  const { poolTimeouts } = await load('timeouts.ts');
+  const hasHazards = values.by === 'tool' && !['plain', 'close', 'subscribers', 'enlist', 'concurrent'].some((name) => values[name]);
+  for (const batch of batches.filter(({ engine }) => hasHazards && engine === 'postgresql')) {
+    const poolTimeout = { 1: 'query_timeout', 3: 'statement_timeout' }[batch.number % 4];
+    if (poolTimeouts[poolTimeout]?.includes(batch.orm)) batch.poolTimeout = poolTimeout;
+  }
   const reports = [];
   await Promise.all(Array.from({ length: Number(values.workers) }, async () => {
     const worker = fork(here('oracle.mjs'));
@@ -67,7 +87,7 @@ async function main() {
     await once(worker, 'message');
     for (let batch; (batch = batches.shift()) !== undefined; ) {
       const serverUrl = await ask(batch.engine === 'postgresql' ? 'postgres' : batch.engine);
-      worker.send({ ...batch, by: values.by, plain: values.plain, defaults: values.defaults, surroundings: values.surroundings, closesGaps: values.close, isJoined: !values.enlist, subscribers: values.subscribers, concurrent: values.concurrent, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
+      worker.send({ ...batch, by: values.by, shrink: Number(values.shrink), plain: values.plain, defaults: values.defaults, surroundings: values.surroundings, closesGaps: values.close, isJoined: !values.enlist, subscribers: values.subscribers, concurrent: values.concurrent, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
       const [report] = await once(worker, 'message');
       for (const failure of report.failures) save(values.out, batch, failure);
       reports.push({ ...report, orm: batch.orm });
@@ -84,9 +104,10 @@ async function main() {
 
 /** Every third batch is JavaScript, and every fourth runs on the ORM's second database, where it has them. */
 function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
-  const size = Math.min(batchSize, Math.ceil(count / 2));
+  const size = Math.min(batchSize, Math.ceil(count / 4));
   return Array.from({ length: Math.ceil(count / size) }, (_, at) => ({
     orm,
+    number: at,
     engine: at % 4 === 2 ? engines.at(-1) : engines[0],
     isJavaScript: hasJavaScript && at % 3 === 1,
     first: first + at * size,
@@ -94,12 +115,12 @@ function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
   }));
 }
 
-function save(folder, { orm, engine, tenancy }, { rule, program, difference, before, after }) {
+function save(folder, { orm, engine, tenancy, poolTimeout }, { rule, program, difference, before, after }) {
   const file = path.join(folder, `${orm}-${program.seed}-${rule}.txt`);
   const listing = (title, files) => Object.entries(files).map(([name, text]) => `--- ${title}: ${name}\n${text}`);
   const facts = typeof difference === 'string' ? [difference] : Object.entries(difference).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, [`${orm} on ${engine}${tenancy ? `, tenants by ${tenancy}` : ''}`, ...facts, `program: ${JSON.stringify(program)}`, ...listing('before', before), ...listing('after', after)].join('\n'));
+  writeFileSync(file, [`${orm} on ${engine}${tenancy ? `, tenants by ${tenancy}` : ''}${poolTimeout ? `, with ${poolTimeout}` : ''}`, ...facts, `program: ${JSON.stringify(program)}`, ...listing('before', before), ...listing('after', after)].join('\n'));
   console.log(`difference: ${file}`);
 }
 

@@ -98,7 +98,7 @@ interface Connection {
   readonly end: () => Promise<void>;
 }
 
-async function connect(engine: Engine, url: string): Promise<Connection> {
+export async function connect(engine: Engine, url: string): Promise<Connection> {
   if (engine === 'postgresql') {
     const client = new pg.Client({ connectionString: url });
     await client.connect();

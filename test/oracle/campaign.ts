@@ -12,7 +12,9 @@ import { prove } from './prove.js';
 import { folderOf, type Files } from './render.js';
 import { shapesOf } from './shapes.js';
 import { withTenants, type Tenancy } from './tenants.js';
+import { hasTimeouts, withPoolTimeout, type PoolTimeout } from './timeouts.js';
 import { toldNothing, toTold } from './told.js';
+import { findTriggers } from './triggers.js';
 
 export { generate, orms };
 
@@ -28,6 +30,7 @@ export interface Batch {
   readonly isJoined?: boolean;
   /** Gives the pool hooks that set and reset a tenant, on PostgreSQL. */
   readonly tenancy?: Tenancy;
+  readonly poolTimeout?: PoolTimeout;
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
@@ -96,9 +99,15 @@ export function contendedFrom(
   );
 }
 
+function toSyntax({ orm, tenancy, poolTimeout }: Batch): OrmSyntax {
+  if (tenancy !== undefined) return withTenants(orms[orm], tenancy);
+  return poolTimeout === undefined ? orms[orm] : withPoolTimeout(orms[orm], poolTimeout);
+}
+
 export async function runBatch(batch: Batch): Promise<Report> {
-  const { engine, programs, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
-  const syntax: OrmSyntax = batch.tenancy === undefined ? orms[batch.orm] : withTenants(orms[batch.orm], batch.tenancy);
+  const { engine, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
+  const programs = batch.programs.map((each) => ({ ...each, triggers: findTriggers(engine, each.triggers) }));
+  const syntax = toSyntax(batch);
   const setting = { syntax, engine, isJavaScript, isJoined: batch.isJoined === true };
   const intact = baseFiles(setting, programs[0]?.subscription !== undefined);
   // A joined pool is made once, with the run time of the shared files.
@@ -112,6 +121,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;
+    await host.prepare(program);
     const protection = protectionOf(rewrite);
     const told =
       protection !== undefined
@@ -165,6 +175,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         protection,
         withdraws: Object.values(after).some((text) => text.includes('withdraw: ')),
         hasTransactions: syntax.own !== undefined,
+        hasTimeouts: hasTimeouts(syntax),
       },
     );
     if (difference !== null) return { program, difference, before, after };
@@ -196,6 +207,9 @@ export async function runBatch(batch: Batch): Promise<Report> {
       else
         report.covered.push(
           ...shapesOf(program, setting.syntax),
+          ...program.triggers.map((name) => `${name}-trigger`),
+          ...(program.contentions === undefined ? [] : ['concurrent']),
+          ...[batch.poolTimeout ?? []].flat(),
           ...[protectionOf(rewrite) ?? []].flat(),
           ...(rewrite.notes?.some((note) => note.startsWith('Default:')) === true ? ['default'] : []),
           ...(toTold(rewrite.answers, rewrite.notes).keeps ? ['keep'] : []),

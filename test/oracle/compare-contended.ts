@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TestDatabase } from '../drivers/server.js';
-import { schema } from './contention.js';
+import { landingTrigger, schema } from './contention.js';
 import type { Ending, Leftovers } from './host.js';
 import type { Told } from './told.js';
 
@@ -128,10 +128,14 @@ async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run:
 }
 
 async function totalsOfRows({ query, reset, engine }: TestDatabase, run: RunAtOnce): Promise<DatabaseTotals> {
-  const tables = ['entries', 'accounts', 'tags', 'seats', 'states', 'labels', 'visits'];
+  const tables = ['entries', 'bills', 'landings', 'accounts', 'tags', 'seats', 'states', 'labels', 'visits'];
   await query([...schema, ...tables.map((table) => `DELETE FROM ${table}`)].join(';'));
+  await query(landingTrigger[engine]);
   // A tenant can be a role.
-  if (engine === 'postgresql') await query('GRANT ALL ON ALL TABLES IN SCHEMA public TO PUBLIC');
+  if (engine === 'postgresql')
+    await query(
+      'GRANT ALL ON ALL TABLES IN SCHEMA public TO PUBLIC; GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO PUBLIC',
+    );
   await query(
     `INSERT INTO accounts VALUES ${Array.from({ length: 2 + requests.length }, (_, at) => `(${at + 1}, 0)`)}`,
   );
@@ -141,6 +145,7 @@ async function totalsOfRows({ query, reset, engine }: TestDatabase, run: RunAtOn
   const counts = {
     items: await numberOf("SELECT count(*) AS n FROM items WHERE id <> 'seed'"),
     amount: await numberOf('SELECT sum(amount * id) AS n FROM accounts'),
+    skippedNumbers: await numberOf('SELECT coalesce(max(number) - min(number) + 1 - count(*), 0) AS n FROM bills'),
   };
   for (const table of [...tables, 'parts']) counts[table] = await numberOf(`SELECT count(*) AS n FROM ${table}`);
   return {

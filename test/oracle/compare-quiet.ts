@@ -15,7 +15,8 @@ const isOfRound = (id: string, step: string): boolean =>
   roundOf(step) === '' || ['', roundOf(step)].includes(roundOf(id));
 const statementOf = ({ program }: Runs, step: string): Statement | undefined =>
   all(program.body).find((each) => 'id' in each && each.id === idOf(step));
-const failedSend = ({ fault }: Runs): string | null => (fault?.kind === 'publish' ? fault.id : null);
+const failedSend = ({ fault }: Runs): string | null =>
+  fault?.kind === 'publish' || fault?.kind === 'disconnected' ? fault.id : null;
 
 /** Whether the code does not wait for a step, so that its moment is a matter of timing. */
 function isLoose(runs: Runs, step: string): boolean {
@@ -101,14 +102,27 @@ function breaksProtection(runs: Runs): boolean {
       .slice(announced.length)
       .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(id, step) && !isLoose(runs, id));
     const isApart = (id: string): boolean => commits[id] !== commits[step];
-    return protection === 'all-writes' ? own.some(isApart) : own.length > 0 && own.every(isApart);
+    // Of writes that begin together, either may be the last.
+    const last = own.filter((id) => idOf(id) === idOf(own.at(-1)) && roundOf(id) === roundOf(own.at(-1)));
+    return protection === 'all-writes' ? own.some(isApart) : last.length > 0 && last.every(isApart);
   });
+}
+
+/** Returns the items, grouped by the transaction that has committed them. */
+function groupByCommit({ items, commits }: Outcome): string[][] {
+  if (commits === null) return [];
+  return items.map((id) => items.filter((other) => commits[other] === commits[id]));
 }
 
 /** Each rule returns true if it is broken. */
 export const quietRules = {
+  'ends-the-process': ({ old, rewritten }: Runs) => rewritten.crashes.length > old.crashes.length,
+  'waits-beyond-timeout': ({ old, rewritten }: Runs) => rewritten.hasWaited && !old.hasWaited,
   'other-result': differs(({ result, error }, runs) => [runs.hasUnawaitedWrite || result, error]),
   'other-rows': differs(({ items }) => items),
+  'other-trigger-effects': differs(({ triggered }) => triggered),
+  /** A scope holds one write, or a transaction of the code's own. */
+  'other-transactions': differs(groupByCommit),
   'other-effects': differs(effectsOf),
   'other-visible-rows': (runs: Runs) => expectedOf(runs).every((old) => seesOtherRows(runs, old)),
   'stale-cache': ({ old, rewritten }: Runs) => rewritten.staleEntries > old.staleEntries,

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Protection } from '../../src/core/outcome.js';
+import { compareBroken, type BrokenRule } from './compare-broken.js';
 import { quietRules } from './compare-quiet.js';
 import { all, isThrowing, type Program } from './grammar.js';
 import type { Outcome } from './host.js';
@@ -7,7 +8,7 @@ import type { Fault, Message } from './recorder.js';
 import type { Told } from './told.js';
 
 export interface Difference {
-  readonly rule: keyof typeof rules | keyof typeof quietRules;
+  readonly rule: keyof typeof rules | keyof typeof quietRules | BrokenRule;
   readonly fault: Fault | null;
   readonly old: Outcome;
   readonly rewritten: Outcome;
@@ -27,6 +28,8 @@ export interface Allowances {
   readonly withdraws: boolean;
   /** Whether the ORM has the transactions of the grammar. */
   readonly hasTransactions: boolean;
+  /** Whether its statements can have a timeout. */
+  readonly hasTimeouts: boolean;
 }
 
 export interface Runs extends Allowances {
@@ -134,7 +137,29 @@ const sharedRules = [
 ] as const;
 const strictRules = { ...Object.fromEntries(sharedRules.map((name) => [name, rules[name]])), ...quietRules };
 
-/** Runs both handlers undisturbed, then with a fault at each write, publish and external call. Returns the first difference. */
+/** Returns the faults that the hazards of a program allow. See hazards.ts. */
+function listHazardFaults(program: Program, { items, sent }: Outcome, { hasTimeouts }: Allowances): Fault[] {
+  const statements = all(program.body);
+  const hasShape = (step: string, ...shapes: readonly string[]): boolean =>
+    statements.some((each) => 'shape' in each && each.id === step.replace(/-.*/, '') && shapes.includes(each.shape));
+  const violators = program.triggers?.includes('deferred-constraint') === true ? items : [];
+  const guarded = sent.map(({ body }) => String(body['step'])).filter((step) => hasShape(step, 'guarded'));
+  const slow: Fault[] = [
+    ...items
+      .filter((id) => hasShape(id, 'timed', 'cancelled'))
+      .map((id) => ({ kind: 'slow', statement: 'write', id }) as const),
+    ...statements
+      .filter((each) => each.kind === 'timed-read')
+      .map(({ id }) => ({ kind: 'slow', statement: 'read', id }) as const),
+  ];
+  return [
+    ...violators.map((id) => ({ kind: 'deferred-constraint' as const, id })),
+    ...guarded.slice(0, 1).map((id) => ({ kind: 'disconnected' as const, id })),
+    ...(hasTimeouts ? slow : []),
+  ];
+}
+
+/** Runs both handlers undisturbed, then with each fault. Returns the first difference. */
 export async function compare(
   program: Program,
   handlers: { readonly old: Run; readonly rewritten: Run },
@@ -143,12 +168,14 @@ export async function compare(
   const undisturbed = await handlers.old(null);
   if (undisturbed.error !== null && undisturbed.error !== 'Error: refused')
     throw new Error(`The program of seed ${program.seed} fails before any rewrite: ${undisturbed.error}`);
+  const isQuiet = allowances.protection !== undefined;
   const faults: (Fault | null)[] = [
     null,
     ...undisturbed.items.map((id) => ({ kind: 'write' as const, id })),
     ...undisturbed.sent.map(({ body }) => ({ kind: 'publish' as const, id: String(body['step']) })),
     ...undisturbed.external.map((id) => ({ kind: 'external' as const, id })),
     { kind: 'outbox' },
+    ...(isQuiet ? listHazardFaults(program, undisturbed, allowances) : []),
   ];
   const statements = all(program.body);
   const hasUnawaitedWrite = statements.some(({ kind }) =>
@@ -184,16 +211,10 @@ export async function compare(
       catchesOwnThrow,
       responses,
     };
-    const check = async (): Promise<Difference | null> => {
-      const rewritten = await handlers.rewritten(fault);
-      const applied = Object.entries(allowances.protection === undefined ? rules : strictRules);
-      const rule = applied.find(([, isBroken]) => isBroken({ ...known, rewritten }))?.[0] as Difference['rule'];
-      return rule === undefined ? null : { rule, fault, old, rewritten };
-    };
-    let difference = await check();
-    // On a busy machine the run time may commit early, as it says. That does not happen twice in one place.
-    if (difference?.rule === 'protection-broken') difference = await check();
-    if (difference !== null) return difference;
+    const rewritten = await handlers.rewritten(fault);
+    const applied = Object.entries(isQuiet ? strictRules : rules);
+    const rule = applied.find(([, isBroken]) => isBroken({ ...known, rewritten }))?.[0] as Difference['rule'];
+    if (rule !== undefined) return { rule, fault, old, rewritten };
   }
-  return null;
+  return isQuiet && program.breaksConnections === true ? compareBroken(handlers) : null;
 }

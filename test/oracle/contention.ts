@@ -14,9 +14,29 @@ export const schema = [
   'CREATE TABLE IF NOT EXISTS visits (tenant varchar(64) NOT NULL, written_as varchar(64))',
   'CREATE TABLE IF NOT EXISTS seats (request integer)',
   'CREATE TABLE IF NOT EXISTS states (request integer, made_at timestamp(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6))',
+  'CREATE TABLE IF NOT EXISTS landings (request integer)',
+  'CREATE TABLE IF NOT EXISTS bills (number serial PRIMARY KEY, account_id integer, FOREIGN KEY (account_id) REFERENCES accounts (id))',
   // Tied times are a question only in a service that orders by them.
   'SELECT request FROM states ORDER BY made_at',
 ];
+
+/** A landing adds to an account. Its trigger ignores its own errors, and keeps the row locked for a while. */
+export const landingTrigger = {
+  postgresql: `CREATE OR REPLACE FUNCTION on_landing() RETURNS trigger LANGUAGE plpgsql AS $$
+    BEGIN
+      UPDATE accounts SET amount = amount + 1 WHERE id = 1;
+      PERFORM pg_sleep(0.005);
+      RETURN NEW;
+    EXCEPTION WHEN OTHERS THEN RETURN NEW;
+    END $$;
+    CREATE OR REPLACE TRIGGER on_landing AFTER INSERT ON landings FOR EACH ROW EXECUTE FUNCTION on_landing()`,
+  mariadb: `CREATE OR REPLACE TRIGGER on_landing AFTER INSERT ON landings FOR EACH ROW
+    BEGIN
+      DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
+      UPDATE accounts SET amount = amount + 1 WHERE id = 1;
+      DO sleep(0.005);
+    END`,
+};
 
 interface Context {
   /** Returns the call that runs a statement, given as the text of a template literal. */
@@ -159,6 +179,23 @@ const Part = db.define('part', { id: { type: 'varchar(64)', primaryKey: true, va
   },
 };
 
+/** What only a quiet scope promises to keep: no question about one transaction names these. */
+const hazardPieces: Record<Contention, Piece> = {
+  'swallowing-trigger': {
+    body: ({ sql }) => `await ${sql('INSERT INTO landings (request) VALUES (${input.request})')};`,
+  },
+  // The insert takes its number, and then waits for the account that another request has locked.
+  'numbered-child': {
+    body({ sql, isPostgres }) {
+      const pause = isPostgres ? 'pg_sleep(0.01)::text' : 'sleep(0.01)';
+      const lock = sql(`SELECT ${pause} FROM (SELECT id FROM accounts WHERE id = 2 FOR UPDATE) AS account`);
+      return `await ${sql('INSERT INTO bills (account_id) VALUES (2)')};\nawait ${lock};`;
+    },
+  },
+};
+
+export const hazardContentions = Object.keys(hazardPieces);
+
 const visit = ({ sql, syntax }: Context): string =>
   `await ${sql(`INSERT INTO visits VALUES ('\${ownTenant()}', current_setting('${syntax.tenancy}', true))`)};`;
 
@@ -227,6 +264,13 @@ export function generateContended(seed: number, orm: OrmId, isJoined: boolean, h
   return contended(seed, ...chosen);
 }
 
+/** Adds one of the contentions that only a quiet scope keeps, where the ORM takes SQL. */
+export function withContendedHazard(program: Program, orm: OrmId): Program {
+  if (MONGODB.includes(orm)) return program;
+  const hazard = hazardContentions[Math.floor(createRandom(program.seed + 0.125)() * hazardContentions.length)];
+  return { ...program, contentions: [hazard, ...(program.contentions ?? [])] };
+}
+
 /** Each request writes a row of its own first, so the transaction is open for all that follows. */
 export function renderContended(program: Program, { syntax, isJavaScript }: Style, isPostgres: boolean): Files {
   const methodOf = (text) =>
@@ -239,7 +283,9 @@ export function renderContended(program: Program, { syntax, isJavaScript }: Styl
   const isMongoose = syntax.orm === 'mongoose';
   const account =
     "const Account = db.model('Account' + Math.random(), new Schema({ _id: Number, amount: Number }), 'accounts');";
-  const own = (program.contentions ?? []).map((name) => pieces[name] ?? tenantPieces[name] ?? endings[name]);
+  const own = (program.contentions ?? []).map(
+    (name) => pieces[name] ?? hazardPieces[name] ?? tenantPieces[name] ?? endings[name],
+  );
   const work = `const seen = [];
   await ${syntax.insert((root) => root, 'input.id')};
 ${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}

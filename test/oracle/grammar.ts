@@ -1,12 +1,26 @@
 import { createHash } from 'node:crypto';
 import type { DefaultShape } from './defaults.js';
+import type { TriggerName } from './triggers.js';
 
 export type WritePath = 'direct' | 'helper' | 'port' | 'base-class';
 export type PublishPath = 'direct' | 'forwarding' | 'enriching' | 'connecting' | 'swallowing';
-/** See shapes.ts. */
+/** See shapes.ts and hazards.ts. */
 export type WriteShape =
-  'builder' | 'generator' | 'registry' | 'hook' | 'wrapper' | 'context' | 'query-callback' | 'promise-list';
-export type PublishShape = 'named' | 'job' | 'logged' | 'buffering' | 'registry' | 'hook';
+  | 'builder'
+  | 'generator'
+  | 'registry'
+  | 'hook'
+  | 'wrapper'
+  | 'context'
+  | 'query-callback'
+  | 'promise-list'
+  | 'timed'
+  | 'cancelled'
+  | 'unresolved-module'
+  | 'unresolved-local'
+  | 'unresolved-argument'
+  | 'unresolved-helper';
+export type PublishShape = 'named' | 'job' | 'logged' | 'buffering' | 'registry' | 'hook' | 'guarded';
 export type Block = readonly Statement[];
 
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
@@ -34,6 +48,8 @@ export type Statement =
     }
   | { readonly kind: 'default'; readonly id: string; readonly shape: DefaultShape; readonly isTaken: boolean }
   | { readonly kind: 'read' }
+  /** A read with a timeout, at which the client `cancels` it or only stops waiting. */
+  | { readonly kind: 'timed-read'; readonly id: string; readonly cancels: boolean }
   /** Returns if a query finds that the work is done already. */
   | { readonly kind: 'guard'; readonly isTaken: boolean }
   /** A function of its own, which the code around it calls. */
@@ -70,6 +86,9 @@ export interface Program {
   readonly closesGaps?: boolean;
   /** Whether each default is answered with one of the other choices that its note names. */
   readonly overridesDefaults?: boolean;
+  readonly triggers?: readonly TriggerName[];
+  /** Whether a quiet scope also runs with its connection broken at each statement. */
+  readonly breaksConnections?: boolean;
   /** Makes the program a subscriber. */
   readonly subscription?: Subscription;
   /** Makes it a handler for many requests at once. See contention.ts. */

@@ -12,11 +12,15 @@ import { forgetRuntimes } from '../new-process.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
 import type { Row, TestDatabase } from '../drivers/server.js';
 import { createCache } from './cache.js';
+import { catchCrashes } from './crashes.js';
 import type { Program } from './grammar.js';
 import type { Setting } from './project.js';
+import { createProxy } from './proxy.js';
 import { createQueue, type Attempt, type Consumption } from './queue.js';
 import { createRecorder, type Fault, type Message, type Observation } from './recorder.js';
 import { folderOf, type Files } from './render.js';
+import { createReport, statementTimeoutsMs, whileBlocked } from './timeouts.js';
+import { createTriggers, type Triggered } from './triggers.js';
 
 /** What one run of a handler did. */
 export interface Outcome {
@@ -38,6 +42,15 @@ export interface Outcome {
   readonly premature: readonly string[];
   readonly staleEntries: number;
   readonly openTransactions: number;
+  /** The writes that the code began. */
+  readonly begun: readonly string[];
+  /** What the database got, as a `Break` names it. */
+  readonly statements: readonly string[];
+  readonly triggered: Triggered;
+  /** Unhandled rejections and uncaught errors. */
+  readonly crashes: readonly string[];
+  /** Whether the handler waited for a statement beyond its timeout. */
+  readonly hasWaited: boolean;
 }
 
 export type Ending = Pick<Outcome, 'result' | 'error'>;
@@ -52,6 +65,8 @@ export interface Leftovers {
 export interface Host {
   /** What the loaded code sees as `process.env`. */
   readonly env: Record<string, string>;
+  /** Gives the table `items` the triggers of a program. */
+  prepare(program: Program): Promise<void>;
   load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
   /** Each run calls the handler once for each input, all at once. A subscriber gets so many `copies` of each as its message. */
   loadForMany(
@@ -75,6 +90,11 @@ interface DbModule {
   countLeaks?(): Promise<number>;
   inRequest?(work: () => unknown): unknown;
   close(): Promise<unknown>;
+}
+
+interface GuardedBus {
+  connectBus(): Promise<void>;
+  onBusClosed(): void;
 }
 
 class Histogram {
@@ -104,6 +124,9 @@ export async function createHost(
   const recorder = createRecorder(database);
   const queue = createQueue(database, recorder, input);
   const redis = createCache(database);
+  const proxy = await createProxy(database);
+  const triggers = await createTriggers(database);
+  let slowStep: string | null = null;
   const shared = new Map<string, { exports: Exports }>();
   const decorators = {
     Injectable: () => () => undefined,
@@ -113,7 +136,7 @@ export async function createHost(
   const globals = {
     fetch: recorder.fetch,
     console: { error: () => undefined, warn: () => undefined },
-    process: { env: { DATABASE_URL: database.url }, nextTick: process.nextTick },
+    process: { env: { DATABASE_URL: proxy.url }, nextTick: process.nextTick },
   };
 
   const sendMail = ({ to, text }: Readonly<Record<'to' | 'text', string>>): unknown =>
@@ -127,6 +150,13 @@ export async function createHost(
     void recorder.track(ended.then(() => Promise.all(scopes.map((scope) => settle(scope?.quiet?.transaction)))));
     return () => void setImmediate(end);
   };
+  /** An object that writes an item. The analysis never sees its source. */
+  const findPlugin = (): unknown => {
+    const addItem = `addItem: async (id) => void (await ${setting.syntax.insert((root) => root, 'id')})`;
+    const text = `import { db, Item } from './db';\nexport const plugin = { ${addItem} };`;
+    return loadModule({ ...base, 'src/plugin.ts': text }, 'src/plugin', shared)['plugin'];
+  };
+  const timeoutOf = (step: string): number => statementTimeoutsMs[step === slowStep ? 'slow' : 'other'];
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
     if (name === 'ioredis') return { Redis: redis.Redis };
@@ -139,7 +169,8 @@ export async function createHost(
   /** Modules outside the handler's folder are loaded once, so that all handlers share the pool. */
   const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
     if (name === 'src/broker') return queue.clients;
-    if (name === 'src/row-id') return { rowId: queue.rowId, begin: recorder.begin, markBusy, shareWithOthers };
+    if (name === 'src/row-id')
+      return { rowId: queue.rowId, begin: recorder.begin, markBusy, shareWithOthers, findPlugin, timeoutOf };
     const file = [`${name}.ts`, `${name}.js`, `${name}/index.ts`, `${name}/index.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
     const text = files[file] ?? '';
@@ -175,6 +206,7 @@ export async function createHost(
   if (setting.engine === 'postgresql')
     for (const table of ['items', 'outbox'])
       await database.query(`ALTER TABLE ${table} ADD COLUMN committed_by bigint DEFAULT txid_current()`);
+  await createReport(database);
   const orm = loadModule(base, 'src/db', shared) as unknown as DbModule;
   await orm.open?.();
   const handlerOf = (files: Files, program: Program, own: typeof shared): ((request?: object) => unknown) => {
@@ -185,7 +217,7 @@ export async function createHost(
     const holder = Orders === undefined ? exported : new Orders(...dependencies);
     if (program.style === 'callback' || program.style === 'caught-chain')
       return () => promisify(holder[`place${program.seed}`] as (request: object, callback: () => void) => void)(input);
-    return (given = input) =>
+    return (given = { ...input, owner: findPlugin() }) =>
       (
         holder[`${program.subscription === undefined ? 'place' : 'listen'}${program.seed}`] as (
           request: unknown,
@@ -207,6 +239,21 @@ export async function createHost(
     return endings;
   };
 
+  /** Runs a handler with those faults that are in the database. Also waits for what the server does after its end. */
+  const callWithFault = async (
+    call: () => Promise<Ending>,
+    fault: Fault | null,
+  ): Promise<Ending & Pick<Outcome, 'hasWaited'>> => {
+    slowStep = fault?.kind === 'slow' ? fault.id.replace(/-.*/, '') : null;
+    if (fault?.kind === 'slow') {
+      const { result, hasWaited } = await whileBlocked(database, fault, call);
+      return { ...result, hasWaited };
+    }
+    const ending = await (fault?.kind === 'outbox' ? (database.withoutOutbox?.(call) ?? call()) : call());
+    await proxy.settle();
+    return { ...ending, hasWaited: false };
+  };
+
   /** Has the relay's publisher repeat the call of a wrapper, and returns the one message that it sends. */
   const repeatCall = async (files: Files, row: Row, own: typeof shared): Promise<Message> => {
     const type = String(row['message_type']);
@@ -224,16 +271,26 @@ export async function createHost(
 
   return {
     env: globals.process.env,
+    prepare: (program) => triggers.enable(program.triggers ?? []),
     load(files, program) {
       const own: typeof shared = new Map();
       const handler = handlerOf(files, program, own);
       const routes = (): Routes => loadModule(files, 'src/outbox/routes', own)['routes'] as Routes;
       const call = async (): Promise<Ending> => (await callAll([() => handler()]))[0];
+      const busModule = `${folderOf(program)}/bus`;
+      const hasBus = `${busModule}.ts` in files || `${busModule}.js` in files;
+      const bus = hasBus ? (loadModule(files, busModule, own) as unknown as GuardedBus) : null;
       return async (fault) => {
         const taken = fault?.kind === 'write' ? fault.id : 'seed';
         await database.reset(taken);
         const record = recorder.start(fault);
-        const ending = await (fault?.kind === 'outbox' ? (database.withoutOutbox?.(call) ?? call()) : call());
+        await (fault?.kind === 'disconnected' ? bus?.onBusClosed() : bus?.connectBus());
+        const readTriggered = await triggers.start(fault?.kind === 'deferred-constraint' ? fault.id : null);
+        const statements = proxy.start(fault?.kind === 'broken' ? fault : null);
+        const { result: ending, crashes } = await catchCrashes(() => callWithFault(call, fault));
+        proxy.start(null);
+        const triggered = await readTriggered();
+        await bus?.connectBus();
         const itemRows = (await database.rows('items')).filter(({ id }) => id !== taken);
         const items = itemRows.map(({ id }) => String(id));
         const rows = await database.rows('outbox');
@@ -258,6 +315,10 @@ export async function createHost(
           premature: record.premature,
           staleEntries: await redis.takeStale(),
           openTransactions: await database.openTransactions(),
+          begun: record.begun,
+          statements,
+          triggered,
+          crashes,
         };
       };
     },
@@ -267,6 +328,7 @@ export async function createHost(
       const worker = queue.lastWorker();
       return async (inputs) => {
         recorder.start(null);
+        proxy.start(null);
         if (program.subscription === undefined) return callAll(inputs.map((each) => () => handler(each)));
         const jobs = inputs.flatMap((each) => Array(copies).fill({ ...each, eventId: randomUUID() }));
         const endings = await callAll(
@@ -284,7 +346,8 @@ export async function createHost(
     },
     leftovers: async () => ({ staleEntries: await redis.takeStale(), leaks: (await orm.countLeaks?.()) ?? 0 }),
     async close() {
-      await withDeadline(orm.close());
+      await triggers.close();
+      await withDeadline(orm.close()).finally(proxy.close);
       for (const { exports } of shared.values()) (exports['frames'] as { disable(): void } | undefined)?.disable();
       rmSync(folder, { recursive: true });
     },

@@ -1,6 +1,7 @@
 import type { OrmId } from '../../src/core/config.js';
 import type { Engine } from '../drivers/server.js';
 import type { InstalledTool } from '../tools/link.js';
+import type { PoolTimeout } from './timeouts.js';
 
 /** Wraps the root of a query, or leaves it as it is. */
 export type Root = (expression: string) => string;
@@ -14,10 +15,19 @@ export interface OrmSyntax {
   readonly hasJavaScript?: boolean;
   /** The setting that holds the tenant of a connection. See tenants.ts. */
   readonly tenancy?: string;
+  /** See timeouts.ts. */
+  readonly poolTimeout?: PoolTimeout;
   /** The module `db`: it exports `db`, `Item` and `close`. Its import lines also work as `require`. */
   module(engine: Engine): string;
   insert(root: Root, id: string): string;
   count(root: Root): string;
+  /** Reads the view `report`. Missing where no read can have a timeout. */
+  readonly readReport?: string;
+  /** An insert and `readReport` with a timeout of their own, of `ms`. */
+  readonly timed?: {
+    insert(id: string, ms: string, cancels: boolean): string;
+    read(ms: string, cancels: boolean): string;
+  };
   /** Missing where the grammar has no transactions of its own. */
   readonly own?: {
     /** The import and the name of the handle's type. */
@@ -37,6 +47,7 @@ const knexOf = (engine: Engine): string =>
   `knex({ client: '${engine === 'postgresql' ? 'pg' : 'mysql2'}', connection: ${url} })`;
 const pool = `new Pool({ connectionString: ${url} })`;
 const knexType = ["import type { Knex } from 'knex';", 'Knex.Transaction'] as const;
+const knexTimeout = (ms: string, cancels: boolean): string => `.timeout(${ms}${cancels ? ', { cancel: true }' : ''})`;
 const byHand = (begin: string): Record<'begin' | 'commit' | 'rollBack' | 'release', string> => ({
   begin: `const tx = await ${begin};`,
   commit: 'await tx.commit();',
@@ -66,6 +77,7 @@ export const close = () => db.destroy();
 `,
     insert: (root, id) => `${root('db')}.getRepository(Item).insert({ id: ${id} })`,
     count: (root) => `${root('db')}.getRepository(Item).count()`,
+    readReport: "db.query('SELECT id FROM report')",
     own: {
       type: ["import type { EntityManager } from 'typeorm';", 'EntityManager'],
       insert: (id) => `tx.insert(Item, { id: ${id} })`,
@@ -91,6 +103,7 @@ export const close = () => db.destroy();
       ),
     insert: (root, id) => `${root('db')}.item.create({ data: { id: ${id} } })`,
     count: (root) => `${root('db')}.item.count()`,
+    readReport: "db.$queryRawUnsafe('SELECT id FROM report')",
     own: {
       type: ["import type { Prisma } from '@prisma/client';", 'Prisma.TransactionClient'],
       insert: (id) => `tx.item.create({ data: { id: ${id} } })`,
@@ -126,6 +139,11 @@ export const close = () => db.destroy();
     module: (engine) => `import { knex } from 'knex';\n${exportsOf(knexOf(engine), 'null', 'db.destroy()')}`,
     insert: (root, id) => `${root('db')}('items').insert({ id: ${id} })`,
     count: (root) => `${root('db')}('items').select('id')`,
+    readReport: "db('report').select('id')",
+    timed: {
+      insert: (id, ms, cancels) => `db('items').insert({ id: ${id} })${knexTimeout(ms, cancels)}`,
+      read: (ms, cancels) => `db('report').select('id')${knexTimeout(ms, cancels)}`,
+    },
     own: {
       type: knexType,
       insert: (id) => `tx('items').insert({ id: ${id} })`,
@@ -149,6 +167,11 @@ export const close = () => db.destroy();
 `,
     insert: (root, id) => `${root('Item')}.query().insert({ id: ${id} })`,
     count: (root) => `${root('Item')}.query().resultSize()`,
+    readReport: "Item.query().from('report')",
+    timed: {
+      insert: (id, ms, cancels) => `Item.query().insert({ id: ${id} })${knexTimeout(ms, cancels)}`,
+      read: (ms, cancels) => `Item.query().from('report')${knexTimeout(ms, cancels)}`,
+    },
     own: {
       type: knexType,
       insert: (id) => `Item.query(tx).insert({ id: ${id} })`,
@@ -165,6 +188,7 @@ export const close = () => db.destroy();
       exportsOf(`drizzle(${pool})`, "pgTable('items', { id: text('id').primaryKey() })", 'db.$client.end()'),
     insert: (root, id) => `${root('db')}.insert(Item).values({ id: ${id} })`,
     count: (root) => `${root('db')}.select().from(Item)`,
+    readReport: "db.execute('SELECT id FROM report')",
     own: {
       type: ["import type { NodePgDatabase } from 'drizzle-orm/node-postgres';", 'NodePgDatabase'],
       insert: (id) => `tx.insert(Item).values({ id: ${id} })`,
@@ -184,6 +208,7 @@ export const close = () => db.destroy();
       ),
     insert: (root, id) => `${root('db')}.insertInto('items').values({ id: ${id} }).execute()`,
     count: (root) => `${root('db')}.selectFrom('items').select('id').execute()`,
+    readReport: "db.selectFrom('report').select('id').execute()",
     own: {
       type: ["import type { Transaction } from 'kysely';", 'Transaction<{ items: { id: string } }>'],
       insert: (id) => `tx.insertInto('items').values({ id: ${id} }).execute()`,
@@ -218,6 +243,12 @@ export const close = () => orm.close(true);
     module: () => `import { Pool } from 'pg';\n${exportsOf(pool, 'null', 'db.end()')}`,
     insert: (root, id) => `${root('db')}.query('INSERT INTO items (id) VALUES ($1)', [${id}])`,
     count: (root) => `${root('db')}.query('SELECT id FROM items')`,
+    readReport: "db.query('SELECT id FROM report')",
+    timed: {
+      insert: (id, ms) =>
+        `db.query({ text: 'INSERT INTO items (id) VALUES ($1)', values: [${id}], query_timeout: ${ms} })`,
+      read: (ms) => `db.query({ text: 'SELECT id FROM report', query_timeout: ${ms} })`,
+    },
     own: {
       type: ["import type { PoolClient } from 'pg';", 'PoolClient'],
       insert: (id) => `tx.query('INSERT INTO items (id) VALUES ($1)', [${id}])`,
@@ -238,6 +269,11 @@ export const close = () => orm.close(true);
       `import { createPool } from 'mysql2/promise';\n${exportsOf(`createPool(${url})`, 'null', 'db.end()')}`,
     insert: (root, id) => `${root('db')}.execute('INSERT INTO items (id) VALUES (?)', [${id}])`,
     count: (root) => `${root('db')}.query('SELECT id FROM items')`,
+    readReport: "db.query('SELECT id FROM report')",
+    timed: {
+      insert: (id, ms) => `db.execute({ sql: 'INSERT INTO items (id) VALUES (?)', timeout: ${ms} }, [${id}])`,
+      read: (ms) => `db.query({ sql: 'SELECT id FROM report', timeout: ${ms} })`,
+    },
     own: {
       type: ["import type { PoolConnection } from 'mysql2/promise';", 'PoolConnection'],
       insert: (id) => `tx.execute('INSERT INTO items (id) VALUES (?)', [${id}])`,

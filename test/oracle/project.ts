@@ -80,7 +80,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     toFile('src/broker', broker(isJavaScript), isJavaScript),
     toFile(
       'src/row-id',
-      'export const rowId = (step) => step + Math.random();\nexport const begin = (id) => id;\nexport const shareWithOthers = (object) => object;\nexport const markBusy = () => () => undefined;\n',
+      'export const rowId = (step) => step + Math.random();\nexport const begin = (id) => id;\nexport const shareWithOthers = (object) => object;\nexport const markBusy = () => () => undefined;\nexport const timeoutOf = (step) => 1000;\nexport const findPlugin = (name) => globalThis.plugins[name];\n',
       isJavaScript,
     ),
     toFile('src/main', "import { db } from './db';\n", isJavaScript),

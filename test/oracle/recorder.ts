@@ -1,9 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import type { Row, TestDatabase } from '../drivers/server.js';
+import type { Break } from './proxy.js';
+import type { Slow } from './timeouts.js';
 
-/** A write fails by a duplicate key, the outbox by a constraint. The other two are calls that throw. */
 export type Fault =
-  { readonly kind: 'write' | 'publish' | 'external'; readonly id: string } | { readonly kind: 'outbox' };
+  /** A write fails by a duplicate key. The other two are calls that throw. */
+  | { readonly kind: 'write' | 'publish' | 'external'; readonly id: string }
+  /** Its insert violates a constraint. */
+  | { readonly kind: 'outbox' }
+  /** A write fails at its commit. */
+  | { readonly kind: 'deferred-constraint'; readonly id: string }
+  /** A publisher's guard throws, first at this step. */
+  | { readonly kind: 'disconnected'; readonly id: string }
+  | ({ readonly kind: 'slow' } & Slow)
+  | ({ readonly kind: 'broken' } & Break);
 
 export interface Message {
   readonly id: string | null;

@@ -1,5 +1,6 @@
 import type { Program, PublishShape, WriteShape } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
+import { hasTimeouts } from './timeouts.js';
 
 /** A statement, and what it needs at the top of its file. */
 export interface Shaped {
@@ -14,7 +15,9 @@ const fireHook = (name: string, value: string): string =>
 const registry = (name: string, call: string): string =>
   `const ${name}Listeners = [];\n${name}Listeners.push(async (value) => {\nawait ${call};\n});\nasync function ${name}(value) {\nfor (const listener of ${name}Listeners) await listener(value);\n}`;
 
-export function hasShape({ orm, own }: OrmSyntax, shape: WriteShape | PublishShape): boolean {
+export function hasShape(syntax: OrmSyntax, shape: WriteShape | PublishShape): boolean {
+  const { orm, own } = syntax;
+  if (shape === 'timed' || shape === 'cancelled') return hasTimeouts(syntax);
   return (
     { hook: orm === 'sequelize', wrapper: own?.managed !== undefined, 'query-callback': orm === 'pg' }[shape] ?? true
   );
@@ -61,20 +64,62 @@ export function renderWrite(shape: WriteShape, step: string, id: string, syntax:
       };
     case 'promise-list':
       return { text: `const ${step} = [];\n${step}.push(saveItem(${id}));\nawait Promise.all(${step});` };
+    case 'timed':
+    case 'cancelled': {
+      const timed = findOwnTimeouts(syntax)?.insert(id, `timeoutOf('${step}')`, shape === 'cancelled');
+      return { text: `await ${timed ?? syntax.insert((root) => root, id)};` };
+    }
+    case 'unresolved-module':
+      return { top: "const plugin = findPlugin('items');", text: `await plugin.addItem(${id});` };
+    case 'unresolved-local':
+      return { text: `const ${step} = findPlugin('items');\nawait ${step}.addItem(${id});` };
+    // No commit fits before the outside call, since other code calls this helper too.
+    case 'unresolved-helper':
+      return {
+        top: "async function attach(owner, id) {\nawait owner.addItem(id);\nawait fetch('https://partner.invalid/' + id, { method: 'POST' });\n}\n\nexport async function attachAgain(owner) {\nawait attach(owner, 'again');\n}",
+        text: `await attach(input.owner, ${id});`,
+      };
+    case 'unresolved-argument':
+      return { text: `await input.owner.addItem(${id});` };
   }
+}
+
+/** Where the pool has a timeout, no statement has its own. */
+function findOwnTimeouts({ timed, poolTimeout }: OrmSyntax): OrmSyntax['timed'] {
+  return poolTimeout === undefined ? timed : undefined;
+}
+
+/** Returns a read with a timeout, or null if the ORM has none. */
+export function renderTimedRead(step: string, cancels: boolean, syntax: OrmSyntax): string | null {
+  if (!hasTimeouts(syntax)) return null;
+  return findOwnTimeouts(syntax)?.read(`timeoutOf('${step}')`, cancels) ?? syntax.readReport ?? null;
+}
+
+/** Returns the module of a publisher that is not async, and throws while it is not connected. `send` is a call on `live`. */
+export function renderGuardedBus(bus: Program['bus'], send: string, isJavaScript: boolean): string {
+  const type = isJavaScript ? '' : `: ${bus === 'amqp' ? 'Channel' : 'Producer'} | null`;
+  const connect =
+    bus === 'amqp' ? 'live = await connection.createChannel();' : 'live = kafka.producer();\nawait live.connect();';
+  return [
+    `let live${type} = null;`,
+    `export async function connectBus() {\n${connect}\n}`,
+    'export function onBusClosed() {\nlive = null;\n}',
+    `export function publishNow(message) {\nif (!live) throw new Error('not connected');\n${bus === 'amqp' ? '' : 'return '}${send};\n}`,
+  ].join('\n\n');
 }
 
 export interface Publish {
   readonly step: string;
   readonly message: string;
   readonly isAwaited: boolean;
+  readonly bus: Program['bus'];
   /** The client's call for the variable `message`. */
   readonly send: string;
 }
 
 export function renderPublish(
   shape: PublishShape,
-  { step, message, isAwaited, send }: Publish,
+  { step, message, isAwaited, bus, send }: Publish,
   syntax: OrmSyntax,
 ): Shaped | null {
   if (!hasShape(syntax, shape)) return null;
@@ -96,6 +141,8 @@ export function renderPublish(
         top: `async function sendLogged(message) {\nconst result = await ${send};\nconsole.warn('sent', result);\nreturn result;\n}`,
         text: finish(`sendLogged(${message})`),
       };
+    case 'guarded':
+      return { text: `${bus === 'amqp' ? '' : 'await '}publishNow(${message});` };
     case 'buffering':
       return { text: finish(`events.buffering(${message})`) };
     case 'registry':

@@ -1,7 +1,14 @@
 import { renderDefault } from './defaults.js';
 import { all, type Block, type Program, type Statement } from './grammar.js';
 import type { OrmSyntax, Root } from './orms.js';
-import { renderPublish, renderSync, renderWrite, type Shaped } from './render-shapes.js';
+import {
+  renderGuardedBus,
+  renderPublish,
+  renderSync,
+  renderTimedRead,
+  renderWrite,
+  type Shaped,
+} from './render-shapes.js';
 import { earlyReturn, renderSubscription } from './subscription.js';
 
 export type Files = Readonly<Record<string, string>>;
@@ -79,7 +86,11 @@ export function render(program: Program, style: Style): Files {
         : each.kind === 'publish'
           ? shaped(
               each.shape &&
-                renderPublish(each.shape, { ...each, message, step: each.id, send: send(client, 'message') }, syntax),
+                renderPublish(
+                  each.shape,
+                  { ...each, bus, message, step: each.id, send: send(client, 'message') },
+                  syntax,
+                ),
             )
           : undefined;
     if (special !== undefined) return special;
@@ -148,6 +159,8 @@ export function render(program: Program, style: Style): Files {
         // Beside its own transaction, the old code would read through another connection and miss its writes.
         if (place.isInTransaction) return '';
         return `seen.push(sizeOf(await ${count()}));`;
+      case 'timed-read':
+        return `seen.push(sizeOf(await ${renderTimedRead(each.id, each.cancels, syntax) ?? count()}));`;
       case 'external':
         return `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });`;
       case 'publish':
@@ -254,6 +267,7 @@ export function render(program: Program, style: Style): Files {
   });
   const modules = {
     orders: !handler.includes('handle(tx') || isJavaScript ? handler : `${syntax.own?.type[0] ?? ''}\n\n${handler}`,
+    bus: handler.includes('publishNow(') ? renderGuardedBus(bus, send('live', 'message'), isJavaScript) : '',
     items: stores.join('\n\n'),
     events:
       wrappers.length === 0 ? '' : `class Events {\n${wrappers.join('\n\n')}\n}\n\nexport const events = new Events();`,
@@ -291,7 +305,8 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
   '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],
-  '../row-id': ['begin', 'markBusy', 'rowId', 'shareWithOthers'],
+  '../row-id': ['begin', 'findPlugin', 'markBusy', 'rowId', 'shareWithOthers', 'timeoutOf'],
+  './bus': ['publishNow'],
   '../db': ['db', 'Item'],
   '../size': ['sizeOf'],
   './events': ['events'],

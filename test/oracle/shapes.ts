@@ -10,6 +10,7 @@ import {
 } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
 import { hasShape } from './render-shapes.js';
+import { hasTimeouts } from './timeouts.js';
 
 const writeShapes: readonly WriteShape[] = [
   'builder',
@@ -114,6 +115,7 @@ export function shapesOf({ body, style, subscription }: Program, syntax: OrmSynt
   const names = all(body).map((each) => {
     if (each.kind === 'default') return (each.shape !== 'update-of-no-row' || syntax.orm in updates) && each.shape;
     if ('shape' in each) return hasShape(syntax, each.shape) && `${each.shape}-${each.kind}`;
+    if (each.kind === 'timed-read') return hasTimeouts(syntax) && each.kind;
     if (each.kind === 'try') return each.response && 'response';
     return /^(?:payment|background-write|loop|guard|callee|shared-.*)$/.test(each.kind) && each.kind;
   });

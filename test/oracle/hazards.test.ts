@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+import { service } from '../services/service.js';
+import { ruleOf, runBatch } from './campaign.js';
+import { contended, hazardContentions } from './contention.js';
+import type { Program, Statement, WriteShape } from './grammar.js';
+import { triggerNames } from './triggers.js';
+
+const postgres = await service('postgres');
+const batch = { engine: 'postgresql', serverUrl: postgres.url, by: 'tool', orm: 'pg', isJoined: true } as const;
+
+const write = (id: string, shape?: WriteShape): Statement => ({ kind: 'write', id, path: 'direct', shape });
+const publish = { kind: 'publish', id: 's9', path: 'direct', isAwaited: true, isMutated: false } as const;
+const call = { kind: 'external', id: 's8' } as const;
+const caught = (...body: Statement[]): Statement => ({ kind: 'try', ending: 'swallow', body });
+const toPrograms = (...parts: readonly Partial<Program>[]): Program[] =>
+  parts.map((part, seed) => ({ bus: 'amqp', isMethod: false, body: [], ...part, seed }));
+
+describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000 }, () => {
+  it('finds no difference with triggers, timeouts, broken connections, guards and unresolved calls', async () => {
+    const programs = toPrograms(
+      {
+        body: [write('s1'), write('s2'), caught({ kind: 'read' }), publish],
+        triggers: triggerNames,
+        breaksConnections: true,
+      },
+      { body: [write('s1'), caught({ kind: 'timed-read', id: 's2', cancels: false }), publish] },
+      { body: [write('s1'), write('s2', 'timed'), publish] },
+      { body: [write('s1'), { ...publish, shape: 'guarded' }] },
+      { body: [write('s1'), { kind: 'loop', body: [call, write('s2', 'unresolved-argument')] }, publish] },
+      { body: [write('s1'), write('s2', 'unresolved-helper'), publish] },
+      ...hazardContentions.map((name) => contended(0, name)),
+    );
+    expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
+  });
+
+  const twoWrites = [{ kind: 'loop', body: [write('s1')] }, publish] as const;
+  const ignoreLoss =
+    '(...args) => withOutbox(...args).catch((error) => /terminated/.test(error) || Promise.reject(error))';
+  const sabotages: readonly (readonly [Partial<Program>, string, string, string])[] = [
+    [{ body: twoWrites }, 'quiet: true', 'quiet: false', 'other-transactions'],
+    [{ body: twoWrites, triggers: ['history'] }, 'quiet: true', 'quiet: false', 'other-trigger-effects'],
+    [{ body: twoWrites, triggers: ['notify'] }, 'quiet: true', 'quiet: false', 'other-trigger-effects'],
+    [
+      { body: [write('s1'), publish], breaksConnections: true },
+      'withOutbox(',
+      `(${ignoreLoss})(`,
+      'resolves-with-work-lost',
+    ],
+    [
+      { body: [write('s1'), { ...publish, shape: 'guarded' }] },
+      'publishNow(',
+      '(async (message) => publishNow(message))(',
+      'ends-the-process',
+    ],
+  ];
+
+  it('fails for code that joins two writes, ignores a broken connection, or leaves a rejection unhandled', async () => {
+    const sabotage = (text: string): string => {
+      const [, guard, replacement] = sabotages[Number(/function place(\d+)/.exec(text)?.[1])] ?? [];
+      return guard === undefined ? text : text.replace(guard, replacement);
+    };
+    const { failures } = await runBatch({
+      ...batch,
+      programs: toPrograms(...sabotages.map(([part]) => part)),
+      sabotage,
+    });
+    expect(failures.map(ruleOf)).toEqual(sabotages.map(([, , , rule]) => rule));
+  });
+});
