@@ -1,4 +1,4 @@
-// What a scope and a joined pool cost, as ratios in one run, and whether memory grows. See "Scopes" in docs/measurements.md.
+// What a scope and a joined pool cost with recovery on, as ratios in one run, and whether memory grows. See "Scopes" in docs/measurements.md.
 //   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000]
 // It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio, the share of early commits or the growth is above its limit.
 import { fork } from 'node:child_process';
@@ -101,6 +101,7 @@ async function measure({ name, url, hasMemoryRun }) {
   const { createDatabase } = await import('../test/drivers/server.ts');
   const { engine, open, write, read, transact, close } = stacks[name];
   const runtime = joined(placeRuntime(name, engine));
+  runtime.load('./recovery/start.js').startRecovery({ relay: 'none' });
   const database = await createDatabase(engine, url);
   const [plain, db] = [open(runtime.load, database.url), runtime.join(open(runtime.load, database.url))];
   const { insertRows } = runtime.load('./rows.js');

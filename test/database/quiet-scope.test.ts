@@ -342,6 +342,7 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     });
 
     it('by checking a deferred constraint where the commit of the code did', async () => {
+      kit.runtime.limits.traitsMs = 0;
       await kit.database.query(
         'ALTER TABLE parts ADD CONSTRAINT item FOREIGN KEY (item_id) REFERENCES items INITIALLY DEFERRED',
       );
@@ -356,6 +357,19 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
         await add('b');
       }).finally(() => kit.database.query('ALTER TABLE parts DROP CONSTRAINT item'));
       expect(await kit.state()).toEqual({ ...all('b'), items: ['a', 'b'] });
+    });
+
+    it('by failing, without a send, if a deferred constraint is newer than what it knows', async () => {
+      const db = openPool({});
+      kit.runtime.limits.traitsMs = Infinity;
+      await scope(() => insert('a', db).then(() => add('a')));
+      await kit.database.query(
+        'ALTER TABLE parts ADD CONSTRAINT late FOREIGN KEY (item_id) REFERENCES items INITIALLY DEFERRED',
+      );
+      onTestFinished(() => kit.database.query('ALTER TABLE parts DROP CONSTRAINT late'));
+      const work = () => db.query("INSERT INTO parts VALUES ('x', 'x')").then(() => add('x'));
+      await expect(scope(work)).rejects.toMatchObject({ code: '23503' });
+      await kit.expectOnly('a');
     });
 
     it('by a commit before a statement that reads the clock', async () => {

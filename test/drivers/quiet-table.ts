@@ -118,6 +118,7 @@ export function describeQuiet(
     it.runIf(isPostgres)(
       'gives a write the error of its deferred constraint, and lets its triggers count on the deferral',
       async () => {
+        runtime.limits.traitsMs = 0;
         await database.query(`
         CREATE SEQUENCE attempts;
         ALTER TABLE parts ADD CONSTRAINT item FOREIGN KEY (item_id) REFERENCES items INITIALLY DEFERRED;

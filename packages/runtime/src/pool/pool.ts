@@ -148,6 +148,8 @@ export const limits = {
   idleTicks: 10,
   /** The most reads after the write that a quiet scope holds. */
   reads: 100,
+  /** How long a quiet scope trusts what it has read about a PostgreSQL database. */
+  traitsMs: 10_000,
   /** After this many transactions without a read, a quiet scope on MySQL begins at the session's own level. */
   readlessScopes: 500,
   /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and a transaction counts as left open. */

@@ -4,7 +4,9 @@ import type { EarlyReason } from '../scope-reports.js';
 import { nameOf } from '../scope.js';
 import type { Work } from './alone.js';
 import { limits } from './pool.js';
-import type { Batched, Connection, Pool, Send, Statement } from './pool.js';
+import type { Batched, Connection, Send, Statement } from './pool.js';
+import { findTraits, readTraits } from './postgres-traits.js';
+import type { Traits } from './postgres-traits.js';
 import type { SharedConnection } from './shared-connection.js';
 
 /** What a transaction needs of its scope. */
@@ -19,20 +21,14 @@ export interface Committer {
 
 const savepoint = 'SAVEPOINT outbox_kept';
 
-/**
- * In one round trip: checks deferred constraints as the write's own commit did, and prepares for the next statement. The check
- * cannot precede the write, whose triggers may count on the deferral.
- */
-const keepOnPostgres = ['SET CONSTRAINTS ALL IMMEDIATE', savepoint];
+/** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
+const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
 
 /** With a binary log of statements, MySQL refuses to begin a write at READ COMMITTED. */
 const levelIsRefused = /^1665$/;
 
 /** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
 const withoutReads = new Map<string, number>();
-
-/** The default isolation level of each pool on PostgreSQL. */
-const defaultLevels = new WeakMap<Pool, string>();
 
 /**
  * Holds one write of a quiet scope, or one transaction of the code's own, that the legacy code would have committed by now. It is
@@ -44,6 +40,8 @@ export class QuietTransaction<Real extends Connection> {
   private isReadCommitted = true;
   /** Whether a read would miss what others have committed meanwhile. */
   private hasSnapshot = false;
+  /** On PostgreSQL: whether an error can be undone without the write. */
+  private hasSavepoint = false;
 
   readonly shared: SharedConnection<Real>;
   private readonly scope: Committer;
@@ -93,9 +91,10 @@ export class QuietTransaction<Real extends Connection> {
     this.hasSnapshot ||= !this.isReadCommitted;
     if (dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
     try {
+      if (dialect === 'postgresql' && !this.hasSavepoint) await this.setSavepoint(connection);
       const result = await this.sendInTransaction(statement, connection, send);
       // The error of a later read must not undo a setting.
-      if (statement.changes !== undefined && dialect === 'postgresql') await connection.sql?.control([savepoint]);
+      if (statement.changes !== undefined) this.hasSavepoint = false;
       return result;
     } catch (error) {
       await this.recover(error);
@@ -105,16 +104,16 @@ export class QuietTransaction<Real extends Connection> {
 
   private async write<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
     const { dialect } = this.shared.pool;
-    const hold = (): Promise<T> => this.hold(statement, connection, send);
+    const hold = (): Promise<T> => this.hold(statement, connection, send, null);
     const autocommit = async (reason: EarlyReason): Promise<T> => {
       const result = await this.sendAlone(statement, connection, send);
       this.scope.onAutocommit(reason);
       return result;
     };
     if (dialect === 'postgresql') {
-      const level = defaultLevels.get(this.shared.pool) ?? (await this.readDefaultLevel(connection));
+      const traits = findTraits(this.shared.pool) ?? (await readTraits(this.shared.pool, connection));
       // The commit of a serializable transaction may fail, and the write has to get that error.
-      return level === 'serializable' ? autocommit('isolation') : hold();
+      return traits.level === 'serializable' ? autocommit('isolation') : this.hold(statement, connection, send, traits);
     }
     try {
       // Outside a transaction, MongoDB itself begins again after a conflict. Inside one, it leaves that to the client.
@@ -127,19 +126,17 @@ export class QuietTransaction<Real extends Connection> {
     }
   }
 
-  private async readDefaultLevel({ sql }: Real): Promise<string> {
-    const query = "SELECT current_setting('default_transaction_isolation') AS level";
-    const level = (await sql?.select<{ readonly level: string }>(query, []))?.[0]?.level ?? 'read committed';
-    defaultLevels.set(this.shared.pool, level);
-    return level;
-  }
-
   /** With nothing to protect yet, the write needs no savepoint, and waits for locks as it always did. */
-  private async hold<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
-    await this.begin(statement);
+  private async hold<T>(
+    statement: Statement,
+    connection: Real,
+    send: Send<Real, T>,
+    traits: Traits | null,
+  ): Promise<T> {
+    await this.begin(statement, traits);
     try {
       const result = await this.sendInTransaction(statement, connection, send);
-      await this.keep(connection);
+      await this.keep(connection, traits?.hasDeferrable === true);
       return result;
     } catch (error) {
       await this.endAfter(statement, error);
@@ -147,12 +144,12 @@ export class QuietTransaction<Real extends Connection> {
     }
   }
 
-  private begin(statement: Statement): Promise<void> {
+  private begin(statement: Statement, traits: Traits | null): Promise<void> {
     const { shared } = this;
     const isMysql = shared.pool.dialect === 'mysql';
     // MySQL locks the rows that a write reads only above READ COMMITTED.
     shared.isReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
-    this.hasSnapshot = defaultLevels.get(shared.pool) === 'repeatable read';
+    this.hasSnapshot = traits?.level === 'repeatable read';
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
     return shared.begin();
   }
@@ -188,15 +185,21 @@ export class QuietTransaction<Real extends Connection> {
     return result;
   }
 
-  private async keep({ sql }: Real): Promise<void> {
-    if (this.shared.pool.dialect === 'postgresql') await sql?.control(keepOnPostgres);
+  private async keep(connection: Real, mustCheck: boolean): Promise<void> {
+    this.hasSavepoint = false;
+    if (mustCheck) await this.setSavepoint(connection, [checkConstraints]);
     this.isOpen = true;
     this.reads = 0;
   }
 
+  private async setSavepoint({ sql }: Real, before: readonly string[] = []): Promise<void> {
+    await sql?.control([...before, savepoint]);
+    this.hasSavepoint = true;
+  }
+
   /** Takes over a transaction of the code's own in place of its commit. Rejects if that commit would have failed. */
   async adopt(own: { readonly isReadCommitted: boolean; readonly hasSnapshot: boolean }): Promise<void> {
-    await this.keep(await this.shared.connect());
+    await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql');
     this.isReadCommitted = own.isReadCommitted;
     this.hasSnapshot = own.hasSnapshot;
   }
@@ -243,12 +246,20 @@ export class QuietTransaction<Real extends Connection> {
     const connection = await this.shared.connect();
     const handle = this.shared.session.handleOf(connection);
     const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
+    const first = this.hasSavepoint ? [lockTimeout()] : [savepoint, lockTimeout()];
+    let statements: readonly Batched[] = [];
+    try {
+      if (commitWith !== null) statements = await collect(last);
+    } catch (error) {
+      // Nothing has reached the database.
+      return { error };
+    }
     try {
       if (commitWith === null) {
-        await this.limitWait(connection);
+        if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
         await last(handle);
       } else {
-        await commitWith([{ text: lockTimeout(), values: [] }, ...(await collect(last))]);
+        await commitWith([...first.map((text) => ({ text, values: [] })), ...statements]);
         this.shared.noteCommit();
       }
       return null;
@@ -265,20 +276,16 @@ export class QuietTransaction<Real extends Connection> {
     if (connection.resumeTransaction?.() === true) return work(connection.handle);
     await shared.begin(() => connection.begin(true));
     try {
-      await this.limitWait(connection);
+      if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout()]);
       await shared.commit(work);
     } catch (error) {
       await shared.rollBack();
       throw error;
     }
   }
-
-  /** A locked outbox must not hold the handler up. No statement of the code follows in this transaction. */
-  private async limitWait({ sql }: Real): Promise<void> {
-    if (this.shared.pool.dialect === 'postgresql') await sql?.control([lockTimeout()]);
-  }
 }
 
+/** A locked outbox must not hold the handler up. No statement of the code follows in this transaction. */
 function lockTimeout(): string {
   return `SET LOCAL lock_timeout = ${limits.patienceMs}`;
 }
