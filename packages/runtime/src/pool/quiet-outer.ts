@@ -1,11 +1,17 @@
 // The messages of a quiet scope in a transaction that is not on its connection, such as that of the handler's caller.
+import { isConflict } from '../conflicts.js';
 import type { Runner } from '../run.js';
 import { notesIn } from './alone.js';
 import type { Work } from './alone.js';
 import type { OuterTransaction } from './outer-transaction.js';
 import { ignore } from './pool.js';
-import type { Statement } from './pool.js';
+import type { Pool, Statement } from './pool.js';
 import type { Stored } from './quiet-sends.js';
+
+/** After a deadlock MySQL has rolled the whole transaction back, and would still answer its COMMIT with success. */
+export function endsTransaction({ dialect }: Pool, error: unknown): boolean {
+  return dialect === 'mysql' && isConflict(error);
+}
 
 export class QuietOuter {
   /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
@@ -47,8 +53,11 @@ export class QuietOuter {
       }
       await control('RELEASE SAVEPOINT outbox_store');
     });
-    const idle = (this.idle = running.catch(ignore));
-    outer.follow({ beforeCommit: () => idle });
+    this.idle = running.catch(ignore);
+    const throwIfEnded = (error: unknown): void => {
+      if (endsTransaction(outer.pool, error)) throw error;
+    };
+    outer.follow({ beforeCommit: () => running.catch(throwIfEnded) });
     return running;
   }
 

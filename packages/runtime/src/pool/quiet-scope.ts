@@ -18,7 +18,7 @@ import { ignore } from './pool.js';
 import type { Borrowed, Connection, Pool, PoolScope, Statement } from './pool.js';
 import { QuietLease } from './quiet-lease.js';
 import type { QuietLender } from './quiet-lease.js';
-import { QuietOuter } from './quiet-outer.js';
+import { endsTransaction, QuietOuter } from './quiet-outer.js';
 import { QuietSends } from './quiet-sends.js';
 import type { Stored } from './quiet-sends.js';
 import { isWrite, QuietTransaction } from './quiet-transaction.js';
@@ -236,17 +236,16 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private follow(outer: OuterTransaction, message: QuietMessage): void {
     const rows = rowsOf(message);
     this.hasWrittenApart = false;
-    let isDue = true;
+    let [isStored, isDue] = [true, true];
     const onFailure = (error: unknown): void => {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
-      if (isDue) this.sends.add([message], null);
-      isDue = false;
+      isStored = false;
     };
     const traced = this.outer.isCurrentOwn ? [] : [message];
     const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
     const send = (given: QuietMessage, where: Stored): void => {
-      if (isDue) this.sends.add([logged(given)], where);
+      if (isDue) this.sends.add([logged(given)], isStored ? where : null);
       isDue = false;
     };
     const afterCommit = async (): Promise<void> => {
@@ -378,6 +377,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (rows.length === 0) this.reportEarly(own.needsRealCommit ? 'connection' : 'isolation');
     let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
     const onFailure = (error: unknown): void => {
+      if (endsTransaction(shared.pool, error)) throw error;
       reportStoreFailure(nameOf(this.scope), rows.length, error);
       stored = null;
     };
