@@ -84,6 +84,18 @@ function seesOtherRows(runs: Runs, old: Outcome): boolean {
   });
 }
 
+/** Prisma's message for a deferred constraint names the scope's check in place of the write. That is a stated limit. */
+function describeError({ error, errorCode }: Outcome, { fault }: Runs): unknown {
+  const prismaName = fault?.kind === 'deferred-constraint' ? /^PrismaClient\w+/.exec(error ?? '')?.[0] : undefined;
+  return [prismaName ?? error, errorCode];
+}
+
+/** A protection is stated for the writes that the tool can resolve. */
+function isUnresolved(runs: Runs, step: string): boolean {
+  const each = statementOf(runs, step);
+  return each?.kind === 'write' && each.shape?.startsWith('unresolved') === true;
+}
+
 /** Whether a crash between two commits would leave more than the stated protection allows. */
 function breaksProtection(runs: Runs): boolean {
   const { program, protection, fault, old, rewritten, responses } = runs;
@@ -100,7 +112,8 @@ function breaksProtection(runs: Runs): boolean {
     const leading = handler.slice(0, handler.indexOf(idOf(step)));
     const own = begun
       .slice(announced.length)
-      .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(id, step) && !isLoose(runs, id));
+      .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(id, step))
+      .filter((id) => !isLoose(runs, id) && !isUnresolved(runs, id));
     const isApart = (id: string): boolean => commits[id] !== commits[step];
     // Of writes that begin together, either may be the last.
     const last = own.filter((id) => idOf(id) === idOf(own.at(-1)) && roundOf(id) === roundOf(own.at(-1)));
@@ -118,7 +131,7 @@ function groupByCommit({ items, commits }: Outcome): string[][] {
 export const quietRules = {
   'ends-the-process': ({ old, rewritten }: Runs) => rewritten.crashes.length > old.crashes.length,
   'waits-beyond-timeout': ({ old, rewritten }: Runs) => rewritten.hasWaited && !old.hasWaited,
-  'other-result': differs(({ result, error }, runs) => [runs.hasUnawaitedWrite || result, error]),
+  'other-result': differs((outcome, runs) => [runs.hasUnawaitedWrite || outcome.result, describeError(outcome, runs)]),
   'other-rows': differs(({ items }) => items),
   'other-trigger-effects': differs(({ triggered }) => triggered),
   /** A scope holds one write, or a transaction of the code's own. */

@@ -27,6 +27,7 @@ export interface Outcome {
   /** JSON of the result, or null if the handler rejected. */
   readonly result: string | null;
   readonly error: string | null;
+  readonly errorCode?: unknown;
   readonly items: readonly string[];
   /** Every call of the broker's client, also one that was made to fail. */
   readonly sent: readonly Message[];
@@ -53,7 +54,7 @@ export interface Outcome {
   readonly hasWaited: boolean;
 }
 
-export type Ending = Pick<Outcome, 'result' | 'error'>;
+export type Ending = Pick<Outcome, 'result' | 'error' | 'errorCode'>;
 
 export interface Leftovers {
   readonly staleEntries: number;
@@ -229,7 +230,7 @@ export async function createHost(
       calls.map((call) =>
         withDeadline(Promise.resolve(orm.inRequest?.(call) ?? call())).then(
           (result) => ({ result: JSON.stringify(result ?? 'undefined'), error: null }),
-          (error: unknown) => ({ result: null, error: String(error) }),
+          (error: unknown) => ({ result: null, error: String(error), errorCode: (error as Row | null)?.['code'] }),
         ),
       ),
     );
