@@ -77,6 +77,7 @@ const cases = {
   eviction: [`byId.delete(id);\n  ${add}`, 'gap', '', 1],
   cacheFill: [`byId.set(id, flag);\n  ${add}`, 'gap', '', 1],
   responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'gap', '', 1],
+  plainResponse: [`flag.json({ id });\n  ${add}`, 'gap', '', 1],
   keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap', '', 1],
   fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap', '', 1],
   readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap', '', 1],
@@ -443,6 +444,13 @@ it('leaves the guard of a publisher that is not async in its place', async () =>
   const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
   expect(patch).toMatch(/^ +if \(!channel\) throw/m);
   expect(patch).toContain('capture(amqpBus, channel)');
+});
+
+it('keeps a handler that is not async so', async () => {
+  const lend = "exports.chained = (id) => db('loans').insert(JSON.parse(id)).then(() => queue.add('lent', { id }));";
+  const { rewrite, read } = await project(script(`${head}\n${lend}`, {}), packages);
+  expect(await rewrite('chained')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js')).toMatch(/quiet: true,?\s*}, \(\) => db\('loans'\)/);
 });
 
 it('commits before each read if the pool gives its statements a timeout', async () => {

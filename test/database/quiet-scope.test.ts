@@ -147,6 +147,16 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       const publish = () => void kit.runtime.captureCall(amqpBus, call, (...args) => channel.sendToQueue(...args));
       failing = 'x';
       await expect(scope(() => insert('a').then(publish))).rejects.toBe(failure);
+      expect(await kit.state()).toEqual({ ...nothing, items: ['a'] });
+    });
+
+    it('throws at once what a work that is not async throws at once, and keeps the write that it has begun', async () => {
+      const work = () => {
+        void insert('a');
+        throw failure;
+      };
+      expect(() => scope(work)).toThrow(failure);
+      await vi.waitFor(async () => expect((await kit.state()).items).toEqual(['a']), 30_000);
     });
 
     it('makes a send that is not awaited, without waiting for its answer', async () => {

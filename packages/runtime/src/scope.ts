@@ -239,9 +239,25 @@ export function openFrame(): Frame | null {
  * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
  * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
  *
- * With `quiet`, nothing is rolled back: each message is stored, committed with the writes before it, and sent in its place.
+ * With `quiet`, nothing is rolled back: each message is stored, committed with the write before it, and sent in its place.
+ * If `work` is not async, what it throws at once is thrown at once.
  */
-export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>): Promise<T> {
+  const thrown: unknown[] = [];
+  const result = enter(options, () => {
+    try {
+      return Promise.resolve(work());
+    } catch (error) {
+      thrown.push(error);
+      throw error;
+    }
+  });
+  if (options.quiet !== true || thrown.length === 0) return result;
+  result.catch((): undefined => undefined);
+  throw thrown[0];
+}
+
+async function enter<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   if (options.inbox !== undefined) return open(options, work);
   const isOff = isSwitchedOff(options.events);
   const given = isOff ? { ...options, isOff } : options;

@@ -99,7 +99,9 @@ export class QuietSends {
     try {
       return void message.run(onSent, () => withdraw([message], stored));
     } catch (error) {
-      return this.fail(message, stored, onSent, error);
+      // The code gets this error from the scope, so no event may follow.
+      const withdrawn = withdraw([message], stored, message.mode === 'awaited');
+      return withdrawn.then(() => this.fail(message, null, onSent, error));
     }
   }
 

@@ -18,7 +18,7 @@ import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js
 import { fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkMovable } from './wrap.js';
+import { checkMovable, noteLateError } from './wrap.js';
 import { bodyIdNotes, finishScopes, refuseSpan, type FinishedScope } from './finish.js';
 import { canCommitSoFar } from '../rules/plan-state.js';
 import { commitEachRound, divideAtLoops } from './round-scopes.js';
@@ -73,7 +73,10 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
     const found = inner ?? findSpan(code, host, anchors);
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
     if (span === null) return [];
-    if ('list' in span) checkMovable(span, verdict);
+    if ('list' in span) {
+      noteLateError(span, verdict);
+      checkMovable(span, verdict);
+    }
     const kind = callers.length > 0 ? 'caller' : 'handler';
     const trace = (awaited: readonly ts.Node[]): ScopeState => {
       const steps = traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);

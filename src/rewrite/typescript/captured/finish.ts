@@ -74,6 +74,7 @@ export function finishScopes(
         edits.set,
         'list' in span && onError === null ? withTrailingReturn(span) : span,
         (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
+        edits.isQuiet,
       );
   }
   return {

@@ -32,7 +32,7 @@ import type { Region } from '../trace/span.js';
 import { describe, fileOf, isWrite, levelsOf, rangeOf, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
+import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
 import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { supports } from '../../../scaffold/api-level.js';
@@ -126,7 +126,10 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       'subscriber-shape',
       `The work of '${name}' (${file}:${line}) cannot be followed. Await it in the subscriber's own body.`,
     );
-  if (work !== null) checkMovable(work, verdict, true);
+  if (work !== null) {
+    noteLateError(work, verdict, true);
+    checkMovable(work, verdict, true);
+  }
   askAboutSharedIds(state, subscriber);
   if (lacksAttributes(code.project, context.service, subscriber)) verdict.notes.add(ASK_FOR_ATTRIBUTES);
   const unread = findUnreadUse(code, subscribed);

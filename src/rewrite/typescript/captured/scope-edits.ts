@@ -73,7 +73,7 @@ export class ScopeEdits implements SpanEdits {
   constructor(
     private readonly code: Code,
     private readonly verdict: Verdict,
-    private readonly isQuiet = false,
+    readonly isQuiet = false,
   ) {
     this.set = new EditSet(code.context.workspace);
   }

@@ -36,18 +36,11 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
   const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
   const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
-  if (span.chain !== undefined || span.callbacks !== undefined)
-    verdict.notes.add(
-      `An error that ${describe(statements[0])} throws at once now goes ${span.chain === undefined ? 'to the callback' : 'down the chain of promises'}, like a later one.`,
-    );
-  else if (!isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
+  const isChained = span.chain !== undefined || span.callbacks !== undefined;
+  if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
     verdict.refuse(
       'not-async',
       `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
-    );
-  else if (!isAsync(fn) && !canMakeAsync && statements.length > 1)
-    verdict.notes.add(
-      `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
   if (span.callbacks === undefined) checkExits(span, verdict);
   for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
@@ -62,6 +55,19 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
     verdict.refuse(
       'declaration-in-span',
       `A function uses ${describe(early)} before its declaration, which would move into the callback. Declare it before the write.`,
+    );
+}
+
+/** Tells the owner if an error that the span throws at once will arrive later. */
+export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
+  const { fn, statements } = span;
+  if (span.chain !== undefined || span.callbacks !== undefined)
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} throws at once now goes ${span.chain === undefined ? 'to the callback' : 'down the chain of promises'}, like a later one.`,
+    );
+  else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(span))
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
 }
 
@@ -150,10 +156,19 @@ function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
   );
 }
 
-/** Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it. */
-export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, toCall: (work: string) => string): void {
-  if (!('list' in span)) return wrapExpression(edits, span.chain, toCall);
-  if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall);
+/**
+ * Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it.
+ * With `staysSync`, the callback is async only if the span's function is.
+ */
+export function wrapSpan(
+  edits: EditSet,
+  span: StatementSpan | ExpressionSpan,
+  toCall: (work: string) => string,
+  staysSync = false,
+): void {
+  const arrow = staysSync && !isAsync(span.fn) ? '() =>' : 'async () =>';
+  if (!('list' in span)) return wrapExpression(edits, span.chain, toCall, arrow);
+  if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall, arrow);
   const { fn, list, statements } = span;
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
@@ -186,7 +201,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, t
   const block = toBlock(body.join(line), indent, style);
   const scope =
     promise === null
-      ? `${head}${toCall(`async () => ${block}`)}`
+      ? `${head}${toCall(`${arrow} ${block}`)}`
       : `${toCall(`() => ${promise.start} => ${block})`)}${promise.end}`;
   edits.drop(file, range);
   edits.replace(
@@ -224,9 +239,14 @@ function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, 
 }
 
 /** Like `wrapSpan`, for the expression that is the body of an arrow function. */
-export function wrapExpression(edits: EditSet, body: ts.Node, toCall: (work: string) => string): void {
+export function wrapExpression(
+  edits: EditSet,
+  body: ts.Node,
+  toCall: (work: string) => string,
+  arrow = 'async () =>',
+): void {
   const { file, ...range } = rangeOf(body);
-  const work = `async () => ${edits.rendered(file, range)}`;
+  const work = `${arrow} ${edits.rendered(file, range)}`;
   edits.drop(file, range);
   edits.replace(file, range, toCall(work));
 }

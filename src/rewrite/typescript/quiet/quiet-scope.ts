@@ -13,7 +13,7 @@ import { questionId, Verdict } from '../../engine/verdict.js';
 import { checkCallers, planOneTransaction } from '../captured/dual-publish-scope.js';
 import { bodyIdNotes, finishScopes, refuseSpan } from '../captured/finish.js';
 import { ScopeEdits } from '../captured/scope-edits.js';
-import { checkMovable } from '../captured/wrap.js';
+import { checkMovable, noteLateError } from '../captured/wrap.js';
 import { hasIdInBody } from '../rules/id-place.js';
 import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
@@ -133,6 +133,7 @@ function causeOf({ sends }: Draft, gap: Level): string | null {
 
 /** A scope that holds no write has only these refusals left: its code cannot move, or may never reach its publish. */
 function checkPart({ draft: { span, traced } }: Part, verdict: Verdict): void {
+  if ('list' in span && span.callbacks !== undefined) noteLateError(span, verdict);
   if ('list' in span) checkMovable(span, verdict);
   verdict.reasons.push(
     ...traced.reasons.filter(

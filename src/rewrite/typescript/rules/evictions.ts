@@ -14,6 +14,7 @@ import type { Code } from '../trace/code.js';
 import { clearedObjectOf, filledObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calleeFunctions } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
+import { isInSources } from '../trace/sources.js';
 import { describe, isWrite, levelsOf, type Level } from '../trace/trace.js';
 import { seesOtherValues } from './default-places.js';
 import { readsChangingVariable } from './deferral.js';
@@ -64,7 +65,14 @@ export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.No
 
 /** A function that fills a cache with what it has just read counts as that read. */
 function changesCache(code: Code, node: ts.Node): boolean {
-  if (clearedObjectOf(node) !== null) return findFillers(code, node).length > 0 || looksLikeCache(node);
+  const cleared = clearedObjectOf(node);
+  // Another file may be the one that reads it.
+  if (cleared !== null)
+    return (
+      findFillers(code, node).length > 0 ||
+      looksLikeCache(node) ||
+      isInSources(code, `${cleared.replace(/.*\./, '')}.get(`)
+    );
   return looksLikeCache(node) && !findFillers(code, node).some((fn) => fn === enclosingFunction(node));
 }
 

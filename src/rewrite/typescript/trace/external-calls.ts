@@ -83,7 +83,14 @@ function sendsResponse(call: ts.CallExpression, callee: ResolvedCall['callee']):
   if (callee.kind === 'external' && /^(?:express|fastify|restify)\b/.test(callee.module)) return true;
   const text = call.expression.getText();
   const setsStatus = /\.(?:status|code|writeHead)\(/.test(text);
-  return setsStatus || (RESPONSES.test(text) && call.arguments.length > 0 && !isAwaitedResult(call));
+  // Other objects have a `send` or an `end` too.
+  const isNamed = RESPONSES.test(text) || /^\w+\.(?:jsonp?|sendStatus|sendFile)$/.test(text);
+  return setsStatus || (isNamed && call.arguments.length > 0 && isOnParameter(call));
+}
+
+function isOnParameter(call: ts.CallExpression): boolean {
+  const variable = findVariable(call, /^\w*/.exec(call.getText())?.[0] ?? '');
+  return variable !== null && (ts.isParameter(variable) || ts.isBindingElement(variable));
 }
 
 /** True for `setTimeout(() => controller.abort(), ms)`, which has no external effect of its own. */
