@@ -7,6 +7,13 @@ export function weakestOf(protections: readonly (Protection | undefined)[]): Pro
   return WORST_FIRST.find((each) => protections.includes(each));
 }
 
+/** One call that sends several statements without a transaction: Sequelize's `include`, Objection's graphs, a list for Mongoose. */
+export const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
+  sequelize: /\.(?:create|bulkCreate)\([^]*\binclude\b/,
+  knex: /\.(?:insert|upsert)Graph\w*\(/,
+  mongoose: /\.create\(\s*\[/,
+};
+
 /** Returns the protection of a quiet scope as the fields of a finding. The scope holds one write, whatever it states. */
 export function withSeparateWrites(
   stated: Protection | undefined,

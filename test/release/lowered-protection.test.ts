@@ -49,6 +49,40 @@ describe('a quiet scope of 0.5.0 with several writes', () => {
     );
   });
 
+  it('is also named if one call of an ORM makes them, or a hook', async () => {
+    const project = copyProject({ release: fifthPackageRelease });
+    const writes = {
+      plain: 'Order.create({ id })',
+      hooked: 'Bill.create({ id })',
+      nested: 'Order.create({ id, lines }, { include: [Line] })',
+    };
+    const handlers = Object.entries(writes).map(
+      ([name, write]) => `exports.${name} = async function ${name}(id, lines) {
+  await withOutbox({ stage: 'dual-publish', events: [ordersRoute], quiet: true }, async () => {
+    await ${write};
+    ${publish}
+  });
+};`,
+    );
+    for (const file of ['package.json', 'outboxify.json'])
+      editFile(project, file, (text) => text.replace('knex', 'sequelize'));
+    editFile(
+      project,
+      'src/orders.js',
+      () => `const { Queue } = require('bullmq');
+const { Sequelize } = require('sequelize');
+const { joinPool, capture, bullmqBus, withOutbox, ordersRoute } = require('./outbox');
+const db = joinPool(new Sequelize(process.env.DATABASE_URL));
+const queue = new Queue('orders');
+const Order = db.define('order', {});
+const Line = db.define('line', {});
+const Bill = db.define('bill', {});
+Bill.afterCreate(() => Line.create({}));
+${handlers.join('\n')}`,
+    );
+    expect((await readStatus(project)).lowered?.map(({ name }) => name)).toEqual(['hooked', 'nested']);
+  });
+
   it('is no longer named once it states last-write', async () => {
     const project = copyProject({ release: fifthPackageRelease });
     editFile(project, 'src/orders.js', (text) =>

@@ -29,6 +29,7 @@ import { observedEvents } from './observers.js';
 import { outsideCallers } from './outside-callers.js';
 import { classifyPublishes } from './safe.js';
 import { findJoinedPools } from './joined-pools.js';
+import { isCompoundWrite } from './compound-writes.js';
 import { applyScopes, withOwnPartialCommits } from './scoped.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents } from './stored-events.js';
@@ -121,7 +122,7 @@ export function analyseProgram({
     // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
     findings.filter(({ handler }) => !(isGenerated(handler.file) && /\/with-inbox\.[jt]s$/.test(handler.file))),
     scopeCallsOf(state),
-    joinsAtPool,
+    { joinsAtPool, isCompound: (write) => isCompoundWrite(state, workspace, write) },
   );
   const unresolved = unresolvedOf(entries, findings, { safe, undecided, isRelay });
   const rest = listRest(

@@ -24,7 +24,11 @@ export interface Staged {
 const NOTHING_LOST = 'a crash here loses nothing: the event is in the outbox';
 
 /** Gives a finding the stage of the `withOutbox` scope that captures its publish and holds all of its writes. */
-export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtPool: JoinsAtPool): Staged {
+export function applyScopes(
+  all: readonly Finding[],
+  calls: ScopeCalls,
+  { joinsAtPool, isCompound }: { readonly joinsAtPool: JoinsAtPool; readonly isCompound: (write: Write) => boolean },
+): Staged {
   const findings: Finding[] = [];
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
@@ -40,7 +44,7 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
     const partialCommits = protection === undefined ? findPartialCommits(finding, scope, calls) : [];
     const partial = {
       ...(partialCommits.length === 0 ? {} : { partialCommits }),
-      ...withSeparateWrites(protection, finding.hasSeparateWrites === true),
+      ...withSeparateWrites(protection, finding.hasSeparateWrites === true || finding.writes.some(isCompound)),
     };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));

@@ -52,6 +52,7 @@ export function withHookedWrite(
     return name === null ? nodes : [unmodelledHook(name, file, fact), ...nodes];
   }
   const { matcher, at, target } = hook;
+  if (hasKind(kindsIn(nodes), 'write') && hook.runsWrite !== true) writingHooks(state).push(hook);
   if (matcher.isInside === 'unknown') return [unmodelledHook(matcher.name, hook.file, at), ...nodes];
   const span = spanOf(hook.file, at);
   // A hook that defers its event until the commit has already checked for a transaction.
@@ -131,6 +132,9 @@ function findDeclaredHook(state: InterpreterState, file: string, fact: FunctionF
     ? null
     : { matcher, file, at, target: base?.target ?? null, entities: entitiesOfClass(state, ref) };
 }
+
+/** The hooks that make writes of their own. */
+export const writingHooks = modelState((): Hook[] => []);
 
 /** The hooks registered as callbacks, by function key. */
 export const ormHooks = modelState(() => new Map<string, CallbackHook>());
