@@ -1,5 +1,6 @@
 /** States what a crash can leave of a span's work. */
 import type { Protection } from '../../../core/outcome.js';
+import { SEVERAL_WRITES } from '../../../core/protection.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { hasWritingHook } from '../rules/hooks.js';
 import { isUndoneWith } from '../rules/query-rules.js';
@@ -9,13 +10,6 @@ import type { Commits } from './commits.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { findCommitBetween } from './deferral.js';
 import type { Send } from './sends.js';
-
-/** One call that sends several statements without a transaction: Sequelize's `include`, Objection's graphs, a list for Mongoose. */
-const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
-  sequelize: /\.(?:create|bulkCreate)\([^]*\binclude\b/,
-  knex: /\.(?:insert|upsert)Graph\w*\(/,
-  mongoose: /\.create\(\s*\[/,
-};
 
 export interface Coverage {
   readonly protection: Protection;
