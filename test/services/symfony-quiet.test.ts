@@ -49,7 +49,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await state()).toEqual({ purchases: [1, 2, 3, 4, 5, 6, 8], rows: 0, sent: [] });
     });
 
-    it('commits before a later flush, a lock, another message and the ninth write', async () => {
+    it('commits before a further write, a lock, another message and a function that may write', async () => {
       const result = await run(`
         $after = fn (int $id, callable $step) => $quiet(fn () => [$insert($id), $step(), $seen()][2]);
         return [
@@ -57,10 +57,11 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
           $after(3, fn () => $db->fetchOne('SELECT id FROM purchase FOR UPDATE')),
           $after(4, fn () => $this->send(new Note(4))),
           $after(5, fn () => $insert(6)),
-          $after(7, fn () => array_map($insert, range(8, 15))),
+          $after(7, fn () => $db->fetchOne('SELECT version()')),
+          $after(8, fn () => $db->fetchOne('SELECT COUNT(*) FROM purchase WHERE id IN (1, 2) AND (id > 0)')),
         ];`);
       const upTo = (last: number): string => Array.from({ length: last }, (_, at) => at + 1).join(' ');
-      expect(result).toEqual([1, 3, 4, isPostgres ? 4 : 5, 14].map(upTo));
+      expect(result).toEqual([1, 3, 4, 5, 7, 7].map(upTo));
     });
 
     it('throws the error of a send, and withdraws its rows only if asked to', async () => {
@@ -99,19 +100,45 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await state()).toEqual({ purchases: [], rows: 0, sent: [1] });
     });
 
-    it('sends a message that precedes its flush if a caller flushes after an error, and only then', async () => {
+    it('sends a message that precedes its write also after a throw, unless that write fails', async () => {
       await run(`
-        $fail = fn (int $id) => $this->attempt(fn () => $quiet(
-          fn () => [$this->em->persist(new Purchase($id)), $this->send(new OrderPlaced($id)), throw new DomainException()],
+        $attempt = fn (int $id, callable $next) => $this->attempt(fn () => $quiet(
+          fn () => [$this->send(new OrderPlaced($id)), $next()],
           afterFlush: [OrderPlaced::class],
         ));
-        $fail(1);
-        $this->em->clear();
-        $fail(2);
-        $this->getApplication()->getKernel()->getContainer()->get('doctrine')->resetManager();
-        $fail(3);
-        $this->em->flush();`);
-      expect(await state()).toEqual({ purchases: [3], rows: 1, sent: [3] });
+        $attempt(1, fn () => throw new DomainException());
+        $attempt(2, fn () => $db->fetchOne('SELECT * FROM missing'));
+        $attempt(3, fn () => $insert(3));
+        $attempt(4, fn () => $insert(3));
+        $attempt(5, fn () => $db->transactional(fn () => [$insert(5), throw new DomainException()]));
+        $attempt(6, fn () => $this->save(3));`);
+      expect(await state()).toEqual({ purchases: [3], rows: 3, sent: [1, 2, 3] });
+    });
+
+    it('sends the messages of a transaction that nobody ends', async () => {
+      const counts = await run(`
+        $leak = fn (int $id) => fn () => [$db->beginTransaction(), $insert($id), $this->send(new OrderPlaced($id))];
+        $quiet($leak(1));
+        $counts = [$this->countSent()];
+        $db->close();
+        $this->outbox->quiet()->storeOnly([OrderPlaced::class], $leak(2));
+        $quiet($leak(3), inTransaction: true);
+        return [...$counts, $this->countSent()];`);
+      await run(
+        `$db->beginTransaction(); $quiet(fn () => $this->send(new OrderPlaced(4)), inTransaction: true); exit('null');`,
+      );
+      expect(counts).toEqual([1, 2]);
+      expect(await state()).toEqual({ purchases: [], rows: 0, sent: [1, 2, 3, 4] });
+    });
+
+    it("commits a flush before a bundle's listener tells others of it", async () => {
+      const result = await run(`
+        eval('namespace FOS\\ElasticaBundle; class Listener { public $call; function postFlush() { ($this->call)(); } }');
+        $this->em->getEventManager()->addEventListener('postFlush', $listener = new FOS\\ElasticaBundle\\Listener());
+        $listener->call = function () use (&$indexed, $seen) { $indexed = $seen(); };
+        $quiet(fn () => [$this->save(1), $this->send(new OrderPlaced(1))]);
+        return $indexed;`);
+      expect(result).toBe('1');
     });
 
     it('sends nothing for a write that its connection has lost', async () => {
@@ -157,18 +184,11 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(ids).toEqual([1, 1, 2]);
     });
 
-    it.runIf(isPostgres)('commits rather than waits for a lock, and then repeats the statement', async () => {
+    it.runIf(!isPostgres)('commits before a read that the client may give up', async () => {
       const result = await run(`
-        $insert(1);
-        $other->beginTransaction();
-        $other->executeStatement('UPDATE purchase SET id = 1');
-        $GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($other): void {
-          if ('after' === $moment && 'COMMIT' === $sql && $other->isTransactionActive()) $other->commit();
-        };
-        $db->executeStatement("SET statement_timeout = '20s'");
-        return $quiet(fn () => [$insert(2), $db->executeStatement('UPDATE purchase SET id = 3 WHERE id = 1'), $seen()]);`);
-      expect(result).toEqual([1, 1, '1 2']);
-      expect(await shop.purchases()).toEqual([2, 3]);
+        ini_set('mysqlnd.net_read_timeout', '600');
+        return $quiet(fn () => [$insert(1), $db->fetchOne('SELECT 1'), $seen()][2]);`);
+      expect(result).toBe('1');
     });
   });
 });

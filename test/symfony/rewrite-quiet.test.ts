@@ -2,10 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { findRewritesToRedo } from '../../src/cli/status/redo.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
+import { findPhpRewritesToRedo } from '../../src/rewrite/php/redo.js';
 import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { accountFiles, onMariadb } from './accounts.js';
+import { onMariadb } from './accounts.js';
 import type { Shop } from './rewrites.js';
 import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
 
@@ -17,6 +18,8 @@ const members = String.raw`
     private \Symfony\Component\Lock\LockFactory $locks;
     private \Symfony\Component\Mailer\MailerInterface $post;
     private \Psr\Log\LoggerInterface $logger;
+    function each($hooks) { foreach ($hooks as $hook) { $hook(); } }
+    function fail() { throw new \DomainException(); }
     function both() { ${FLUSH} ${HTTP} }`;
 const subject = (body: string, files: Rule['files'] = {}): Shop =>
   open({ name: '', outcome: '', members, body, files }, 'dual-publish');
@@ -26,6 +29,8 @@ const caller = (body: string): Rule['files'] => ({
   ),
 });
 const RUN = '$this->subject->run($order, []);';
+const THROW = 'throw new \\DomainException();';
+const IN_TRANSACTION = caller(`$this->db->transactional(function () use ($order) { ${RUN} });`);
 
 function inputOf(shop: Shop): Parameters<typeof contextFor>[0] {
   const workspace = memoryWorkspace(Object.fromEntries(shop.files()));
@@ -92,8 +97,7 @@ describe('the default rewrite', () => {
   // prettier-ignore
   it.each<[string, string, string, string, Rule['files']?]>([
     ['a logger and a read', `${FLUSH} $this->logger->info('a'); $this->em->find(Order::class, 1); ${SEND}`, 'all-writes', '[ flush dispatch ]'],
-    ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'all-writes', '[ insert insert dispatch ]'],
-    ['two statements on MySQL', `${INSERT} ${INSERT} ${SEND}`, 'last-write', '[ insert insert dispatch ]', onMariadb],
+    ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'last-write', '[ insert insert dispatch ]'],
     ['a later read of the insert id on MySQL', `${INSERT} ${SEND} $this->http->request('GET', $this->db->lastInsertId());`, 'all-writes', '[ insert dispatch request ]', onMariadb],
     ['two flushes', `${FLUSH} ${FLUSH} ${SEND}`, 'last-write', '[ flush flush dispatch ]'],
     ['a loop of writes', `foreach ($rows as $row) { ${INSERT} } ${SEND}`, 'last-write', '[ insert dispatch ]'],
@@ -104,16 +108,25 @@ describe('the default rewrite', () => {
     ['a callable', `${FLUSH} $rows[0](); ${SEND}`, 'gap', 'flush [ dispatch ]'],
     ['a released lock', `$held = $this->locks->createLock('a'); $held->acquire(); ${FLUSH} $held->release(); ${SEND}`, 'gap', 'flush release [ dispatch ]'],
     ['a count of the written table', `${INSERT} $this->db->fetchOne('SELECT COUNT(*) FROM log'); ${SEND}`, 'gap', 'insert [ dispatch ]'],
-    ['rows that are ordered by their time', `${"$this->db->insert('history', []); ".repeat(2)} ${SEND}`, 'last-write', 'insert [ insert dispatch ]', accountFiles],
+    ['a call after an unresolved one', `${FLUSH} if ($rows) { $rows[0](); ${HTTP} return; } ${SEND}`, 'all-writes', '[ flush commitSoFar commitSoFar request dispatch ]'],
+    ['two calls of a known client', `${FLUSH} if ($rows) { ${HTTP} ${HTTP} return; } ${SEND}`, 'all-writes', '[ flush commitSoFar request request dispatch ]'],
+    ['a loop of unresolved calls in a helper', `${FLUSH} if ($rows) { $this->each($rows); } ${SEND}`, 'gap', 'hold:false[ flush dispatch ]'],
+    ['a response', `${FLUSH} (new \\Symfony\\Component\\HttpFoundation\\Response())->send(); ${SEND}`, 'gap', 'flush [ dispatch ]'],
+    ['a cache in shared memory', `${FLUSH} apcu_inc('version'); ${SEND}`, 'gap', 'flush [ dispatch ]'],
+    ['a flush that a bundle indexes', `${FLUSH} ${SEND}`, 'gap', 'flush [ dispatch ]', { 'config/packages/fos_elastica.yaml': 'fos_elastica: { indexes: { order: { persistence: { driver: orm } } } }' }],
+    ['a query that calls a function', `${FLUSH} $this->db->fetchOne('SELECT next_number(1)'); ${SEND}`, 'gap', 'flush [ dispatch ]'],
+    ['a query that only computes', `${FLUSH} $this->db->fetchOne('SELECT lower(name) FROM tag WHERE id IN (1)'); ${SEND}`, 'all-writes', '[ flush dispatch ]'],
+    ['a call after a rollback', `$this->db->beginTransaction(); ${FLUSH} if ($rows) { $this->db->rollBack(); ${INSERT} ${HTTP} return; } $this->db->commit(); ${SEND}`, 'all-writes', '[ flush insert commitSoFar request dispatch ]'],
     ['a helper that writes and calls, in the scope', `${INSERT} if ($rows) { $this->both(); return; } ${SEND}`, 'gap', 'hold:false[ insert both dispatch ]'],
     ['two publishes', `${FLUSH} ${SEND} ${OTHER}`, 'all-writes', 'together[ flush dispatch dispatch ]'],
     ['a caught publish before another', `${FLUSH} try { ${SEND} } catch (\\Exception) {} ${OTHER}`, 'gap', '[ flush dispatch dispatch ]'],
     ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
+    ['an unresolved call between a publish and its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'gap', '[ dispatch ] flush'],
     ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
     ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
     ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
     ['a caller that undoes the work', `${FLUSH} ${SEND}`, 'all-writes', 'withdraw[ flush dispatch ]', caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`)],
-    ["a caller's transaction", `${FLUSH} ${HTTP} ${SEND}`, 'all-writes', 'flush request inTransaction[ dispatch ]', caller(`$this->db->transactional(function () use ($order) { ${RUN} });`)],
+    ["a caller's transaction", `${FLUSH} ${HTTP} ${SEND}`, 'all-writes', 'flush request inTransaction[ dispatch ]', IN_TRANSACTION],
   ])('of a handler with %s', async (_, body, protection, expected, files) => {
     const shop = subject(body, files);
     const input = inputOf(shop);
@@ -153,6 +166,32 @@ describe('the default rewrite', () => {
     expect(shop.files()).toEqual(original);
   });
 
+  // prettier-ignore
+  it.each([
+    ['in a catch that rethrows', `${FLUSH} try { $rows[0](); } catch (\\Exception $e) { ${SEND} throw $e; }`, 'publish-in-catch'],
+    ['in the catch of a flush', `try { ${FLUSH} ${SEND} } catch (\\Exception) { ${SEND} }`, 'publish-in-catch'],
+    ['in a finally', `try { ${FLUSH} } finally { ${SEND} }`, 'publish-in-finally'],
+    ['before a helper that throws', `${FLUSH} if ($rows) { ${SEND} $this->fail(); }`, 'publish-in-catch'],
+    ['before a throw that precedes every write', `${SEND} if ($rows) { ${THROW} } ${PERSIST} ${FLUSH}`, 'publish-in-catch'],
+    ['before a throw that may not come', `${FLUSH} ${SEND} if ($rows) { ${THROW} }`, ''],
+    ['in a catch that goes on', `${FLUSH} try { $rows[0](); } catch (\\Exception) { ${SEND} }`, ''],
+  ])("judges a message %s, in a caller's transaction", async (_, body, outcome) => {
+    expect(outcomeOf(await subject(body, IN_TRANSACTION).rewrite('Subject.run', 'dual-publish'))).toBe(outcome);
+  });
+
+  it.each([
+    [`${SEND} $this->db->rollBack();`, 'publish-in-catch'],
+    [`$this->db->rollBack(); ${SEND}`, ''],
+  ])('judges a message beside the rollback of its own transaction: %s', async (reaction, outcome) => {
+    const work = `${FLUSH} $this->db->commit(); ${SEND}`;
+    const shop = subject(
+      `$this->db->beginTransaction(); try { ${work} } catch (\\Exception $e) { ${reaction} throw $e; }`,
+    );
+    const answers = { [GAP]: 'as-is' };
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe(outcome);
+  });
+
   it('needs a run time that has the quiet scope', async () => {
     const shop = subject(`${FLUSH} ${SEND}`);
     const file = 'src/Outbox/Runtime/Outbox.php';
@@ -175,6 +214,15 @@ describe('the default rewrite', () => {
 });
 
 describe('the rewrites to redo', () => {
+  it('include a quiet scope whose message a rollback always drops', async () => {
+    const shop = subject(`${FLUSH} ${SEND} $rows = [];`, IN_TRANSACTION);
+    await shop.rewrite('Subject.run', 'dual-publish');
+    const before = shop.read('Subject');
+    shop.write([{ file: 'src/Service/Subject.php', before, after: before.replace('$rows = [];', THROW) }]);
+
+    expect(findPhpRewritesToRedo(inputOf(shop))).toMatchObject([{ reason: expect.stringContaining('no longer sent') }]);
+  });
+
   const guarded = (reaction: string): string =>
     `try { ${INSERT} ${SEND} } catch (\\Exception $e) { ${reaction} throw $e; }`;
 

@@ -246,9 +246,7 @@ class Outbox implements OutboxInterface
             $call = static fn() => $tracer->send($traced, static fn() => $send($messages));
             null === $this->legacySends ? $call() : $this->legacySends->callPort($stamps, $call);
         };
-        $this->quietScopes->publish(
-            QuietPublish::create($scope, $messages, $storeOne, $scope->alsoSends ? $sendAll : null),
-        );
+        $this->quietScopes->publish(QuietPublish::create($scope, $messages, $storeOne, $sendAll));
     }
 
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed

@@ -1,24 +1,27 @@
 /** Finds the PHP rewrites of earlier releases that may differ from the code that they replaced. */
 import type { Place } from '../../core/place.js';
-import { lineOf, sourceOf } from '../../frontends/php/syntax.js';
+import { fieldOf, lineOf, sourceOf } from '../../frontends/php/syntax.js';
 import { resolveServices } from '../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { Refusal } from '../../editing/refusal.js';
 import { questionId } from '../engine/verdict.js';
+import { explainLoss } from './quiet/failure-notices.js';
 import { methodAround } from './rules/callers.js';
 import { findReaction } from './rules/reactions.js';
-import { describe, nameOf, type Located } from './source/nodes.js';
+import { contains, describe, nameOf, type Located } from './source/nodes.js';
 import { classAround, isTestFile } from './source/project.js';
 import { isQuietScope } from './trace/actions.js';
 import { PhpCode } from './trace/code.js';
 import { findOutboxCalls } from './trace/regions.js';
+import { publishesAmong, rootOf } from './trace/steps.js';
+import { surveyOf } from './trace/traces.js';
 import { shortName } from '../../ir/php.js';
 
 export interface RewriteToRedo extends Place {
   readonly reason: string;
 }
 
-/** Returns each scope that rolls back under code which reacts to its error, and each call that was moved without an answer. */
+/** Returns each scope that rolls back under code which reacts to its error or drops a notice, and each call moved without an answer. */
 export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRedo[] {
   return resolveServices(input.workspace, input.config)
     .filter(({ orm }) => orm === 'doctrine')
@@ -41,17 +44,36 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
 function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
     return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes.';
-  if (isQuietScope(call)) return null;
   try {
+    if (isQuietScope(call)) return findLostNotice(code, call);
     const reaction = findReaction(code, call);
     return reaction === undefined
       ? null
       : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time.`;
   } catch (error) {
-    if (error instanceof Refusal)
-      return 'The scope rolls its writes back after an error, and too much code reacts to that error to check it.';
-    throw error;
+    if (!(error instanceof Refusal)) throw error;
+    return isQuietScope(call)
+      ? null
+      : 'The scope rolls its writes back after an error, and too much code reacts to that error to check it.';
   }
+}
+
+/** The run time cannot tell a notice of a failure from the message about a write, and drops both after a rollback. */
+function findLostNotice(code: PhpCode, scope: Located): string | null {
+  const method = methodAround(scope);
+  const steps = method === undefined ? [] : surveyOf(code, method);
+  const hasOuter = /\binTransaction:\s*true/.test(sourceOf(scope.file, fieldOf(scope.node, 'object')));
+  const isQueuedInDatabase = nameOf(scope.file, scope.node) === 'transactional';
+  const publishes = isQueuedInDatabase
+    ? []
+    : publishesAmong(steps).filter((step) => contains(scope.node, rootOf(step).node));
+  const [reason] = publishes.flatMap((publish) => {
+    const loss = explainLoss(steps, publish, hasOuter);
+    return loss === null
+      ? []
+      : `${describe(publish)} is no longer sent when ${loss}. Dispatch it outside the transaction.`;
+  });
+  return reason ?? null;
 }
 
 function isAnswered({ context }: PhpCode, call: Located): boolean {

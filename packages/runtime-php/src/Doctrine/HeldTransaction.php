@@ -5,20 +5,25 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Doctrine;
 
 use Doctrine\DBAL\Driver\Connection as DriverConnection;
+use Doctrine\DBAL\Driver\Exception as DriverException;
+use Doctrine\DBAL\Driver\PDO\PDOException;
+use Doctrine\DBAL\Driver\ServerInfoAwareConnection;
 
 /**
- * @internal delays the commit of the latest write, so that outbox rows can join it. It works below DBAL, whose nesting
- *           level stays what it is without a scope
+ * @internal delays the commit of one write, so that outbox rows can join it. It works below DBAL, whose nesting level
+ *           stays what it is without a scope
  */
 final class HeldTransaction
 {
-    private const MAX_WRITES = 8;
-    private const LOCK_NOT_AVAILABLE = '55P03';
+    public const TRANSACTION_ABORTED = '25P02';
 
     /** How many of the application's writes have succeeded. A transaction counts as one. */
     public int $totalWrites = 0;
 
-    /** Why writes that the application takes for committed are gone. */
+    /** How many of them have failed, or were rolled back. */
+    public int $failedWrites = 0;
+
+    /** Why a write that the application takes for committed may be gone. */
     public ?\Throwable $loss = null;
 
     /** The id of the application's last insert. On MySQL, the scope's own statements reset the driver's. */
@@ -27,7 +32,9 @@ final class HeldTransaction
     private bool $isHolding = false;
     private bool $holdsWrites = true;
     private bool $isJoining = false;
-    private int $writes = 0;
+
+    /** Whether the application's open transaction has written. */
+    private bool $hasWritten = false;
 
     /** Whether the application's open transaction is a savepoint of the held one. */
     private bool $isNested = false;
@@ -35,16 +42,23 @@ final class HeldTransaction
     /** Whether the held transaction has a setting, a lock or a snapshot that later statements must not inherit. */
     private bool $isSealed = false;
 
-    /** @param DriverConnection|null $driver null if nothing is to be held any more */
     private function __construct(
         private ?DriverConnection $driver,
         private bool $isPostgresql,
         private bool $isInTransaction,
+        private bool $holdsTransactions,
+        private bool $holdsDuringReads,
     ) {}
 
-    public static function create(?DriverConnection $driver, bool $isPostgresql, bool $isInTransaction): self
-    {
-        return new self($driver, $isPostgresql, $isInTransaction);
+    /** @param DriverConnection|null $driver null if nothing is to be held */
+    public static function create(
+        ?DriverConnection $driver,
+        bool $isPostgresql = false,
+        bool $isInTransaction = false,
+        bool $holdsTransactions = true,
+        bool $holdsDuringReads = true,
+    ): self {
+        return new self($driver, $isPostgresql, $isInTransaction, $holdsTransactions, $holdsDuringReads);
     }
 
     /** Runs $work. Without $holdsWrites it commits first, and the writes of $work commit at once. */
@@ -77,11 +91,11 @@ final class HeldTransaction
     public function aside(\Closure $work): mixed
     {
         $this->rememberInsertId();
-        $before = [$this->insertId, $this->totalWrites];
+        $before = [$this->insertId, $this->totalWrites, $this->failedWrites];
         try {
             return $this->run(false, $work);
         } finally {
-            [$this->insertId, $this->totalWrites] = $before;
+            [$this->insertId, $this->totalWrites, $this->failedWrites] = $before;
         }
     }
 
@@ -94,7 +108,7 @@ final class HeldTransaction
             try {
                 // COMMIT succeeds even if PostgreSQL has given up the transaction over a statement that went past DBAL.
                 if ($this->isPostgresql) {
-                    $this->execute('SAVEPOINT outbox_commit');
+                    $this->driver->exec('SAVEPOINT outbox_commit');
                 }
                 $this->driver->commit();
             } catch (\Throwable $error) {
@@ -129,7 +143,7 @@ final class HeldTransaction
         if (null === $this->driver) {
             return $run();
         }
-        $kind = StatementKind::of($sql);
+        $kind = StatementKind::of($sql, $this->isPostgresql);
         if (StatementKind::CONTROL === $kind) {
             $this->commit();
             [$this->driver, $this->insertId] = [null, null];
@@ -139,7 +153,7 @@ final class HeldTransaction
         $isOwnWrite = StatementKind::WRITE === $kind && !$this->isJoining;
         if ($this->isInTransaction) {
             if ($isOwnWrite) {
-                [$this->insertId, $this->writes] = [null, 1];
+                [$this->insertId, $this->hasWritten] = [null, true];
             }
             // On MySQL, the first read fixes what all later ones see.
             $seals = StatementKind::OTHER === $kind || (StatementKind::READ === $kind && !$this->isPostgresql);
@@ -150,33 +164,27 @@ final class HeldTransaction
         if ($this->isHolding && !$this->accepts($kind)) {
             $this->commit();
         }
-        $isWrite = StatementKind::WRITE === $kind;
-        $result = match (true) {
-            $this->isHolding => $this->runLater($run, $isWrite),
-            $isWrite && ($this->holdsWrites || $this->isJoining) => $this->runFirst($run),
-            default => $run(),
-        };
         if ($isOwnWrite) {
+            $result = $this->countWrite(fn() => $this->holdsWrites ? $this->runAndHold($run) : $run());
             $this->insertId = null;
-            ++$this->writes;
-            ++$this->totalWrites;
+
+            return $result;
         }
 
-        return $result;
+        return $this->isHolding ? $this->runBesideWrite($run) : $run();
     }
 
-    /** A transaction that has waited for a lock cannot be repeated, so it never shares the locks of earlier writes. */
     public function onBegin(\Closure $begin): void
     {
         if ($this->isHolding && $this->isJoining) {
-            $this->execute('SAVEPOINT outbox_nested');
+            $this->driver->exec('SAVEPOINT outbox_nested');
             $this->isNested = true;
         } else {
             if ($this->isHolding) {
                 $this->commit();
             }
             $begin();
-            [$this->writes, $this->isSealed] = [0, false];
+            [$this->hasWritten, $this->isSealed] = [false, false];
         }
         $this->isInTransaction = true;
     }
@@ -185,17 +193,15 @@ final class HeldTransaction
     {
         [$wasOpen, $this->isInTransaction] = [$this->isInTransaction, false];
         if ($this->isNested) {
-            $this->execute('RELEASE SAVEPOINT outbox_nested');
+            $this->driver->exec('RELEASE SAVEPOINT outbox_nested');
             $this->isNested = false;
 
             return;
         }
-        if ($wasOpen && null !== $this->driver && $this->holdsWrites && $this->canCommit()) {
-            $this->isHolding = true;
-        } else {
-            $commit();
-        }
-        $this->totalWrites += $this->writes;
+        $holds = $wasOpen && null !== $this->driver && $this->holdsWrites && $this->holdsTransactions;
+        $end = $holds ? fn() => $this->holdTransaction($commit) : $commit;
+        [$hasWritten, $this->hasWritten] = [$this->hasWritten, false];
+        $hasWritten ? $this->countWrite($end) : $end();
     }
 
     public function onRollBack(\Closure $rollBack): void
@@ -203,23 +209,39 @@ final class HeldTransaction
         [$wasNested, $this->isNested, $this->isInTransaction] = [$this->isNested, false, false];
         if ($wasNested) {
             $this->rollBackTo('outbox_nested');
-        } else {
-            $rollBack();
+
+            return;
         }
+        $this->failedWrites += (int) $this->hasWritten;
+        $this->hasWritten = false;
+        $rollBack();
     }
 
+    /** Only plain reads and the outbox's own rows join the held write. */
     private function accepts(string $kind): bool
     {
-        return match (true) {
-            StatementKind::OTHER === $kind => false,
-            $this->isJoining => true,
-            $this->isSealed || !$this->holdsWrites => false,
-            // Only PostgreSQL can give up a wait for a lock within milliseconds.
-            default => StatementKind::READ === $kind || ($this->isPostgresql && $this->writes < self::MAX_WRITES),
-        };
+        if ($this->isJoining) {
+            return StatementKind::OTHER !== $kind;
+        }
+
+        return StatementKind::READ === $kind && $this->holdsWrites && $this->holdsDuringReads && !$this->isSealed;
     }
 
-    private function runFirst(\Closure $run): mixed
+    private function countWrite(\Closure $write): mixed
+    {
+        try {
+            $result = $write();
+        } catch (\Throwable $error) {
+            ++$this->failedWrites;
+
+            throw $error;
+        }
+        ++$this->totalWrites;
+
+        return $result;
+    }
+
+    private function runAndHold(\Closure $run): mixed
     {
         try {
             $this->driver->beginTransaction();
@@ -229,79 +251,84 @@ final class HeldTransaction
         }
         try {
             $result = $run();
-            $this->checkConstraints();
+            $this->runDeferredChecks();
         } catch (\Throwable $error) {
             $this->rollBack();
 
             throw $error;
         }
-        [$this->isHolding, $this->writes, $this->isSealed] = [true, 0, false];
+        [$this->isHolding, $this->isSealed] = [true, false];
 
         return $result;
     }
 
-    private function runLater(\Closure $run, bool $isWrite): mixed
+    /** Runs a statement so that its failure does not undo the held write. */
+    private function runBesideWrite(\Closure $run): mixed
     {
         // Elsewhere a failed read leaves the transaction as it is, and a savepoint would reset lastInsertId().
-        if (!$this->isPostgresql && !$this->isJoining) {
-            return $run();
-        }
-        // A transaction that holds locks and never waits for another one is in no deadlock.
-        $givesWay = !$this->isJoining;
+        $needsSavepoint = $this->isPostgresql || $this->isJoining;
         try {
-            $this->execute('SAVEPOINT outbox_statement', ...$givesWay ? ["SET LOCAL lock_timeout = '5ms'"] : []);
-            $result = $run();
-            if ($isWrite && $givesWay) {
-                $this->checkConstraints();
+            if ($needsSavepoint) {
+                $this->driver->exec('SAVEPOINT outbox_statement');
             }
-            $this->execute(
-                'RELEASE SAVEPOINT outbox_statement',
-                ...$givesWay ? ['SET LOCAL lock_timeout TO DEFAULT'] : [],
-            );
+            $result = $run();
+            if ($needsSavepoint) {
+                $this->driver->exec('RELEASE SAVEPOINT outbox_statement');
+            }
 
             return $result;
         } catch (\Throwable $error) {
-            $this->rollBackTo('outbox_statement', $error);
-            if (!$givesWay) {
-                throw $error;
-            }
-        }
-        $this->commit();
-        if (!method_exists($error, 'getSQLState') || self::LOCK_NOT_AVAILABLE !== $error->getSQLState()) {
+            $needsSavepoint ? $this->rollBackTo('outbox_statement', $error) : $this->checkStillOpen($error);
+
             throw $error;
         }
-
-        return $isWrite ? $this->runFirst($run) : $run();
     }
 
-    /** If not, the real COMMIT fails, or rolls back, where it does without a scope. */
-    private function canCommit(): bool
+    /** Takes the place of the application's COMMIT, and fails as that would. */
+    private function holdTransaction(\Closure $commit): void
     {
         try {
-            $this->checkConstraints();
+            $this->runDeferredChecks();
+            $this->isHolding = true;
+        } catch (DriverException $error) {
+            if (self::TRANSACTION_ABORTED !== $error->getSQLState()) {
+                $this->rollBack();
 
-            return true;
-        } catch (\Throwable) {
-            try {
-                $this->execute('ROLLBACK TO SAVEPOINT outbox_check');
-            } catch (\Throwable) {
-                // The transaction had failed before the check.
+                throw self::toCommitError($error);
             }
-
-            return false;
+            // The application has caught an earlier error, so its COMMIT is a silent rollback.
+            $commit();
         }
     }
 
-    /** Throws what a deferred constraint would throw at the commit. The rollback defers the constraints again. */
-    private function checkConstraints(): void
+    /** DBAL 3 throws a \PDOException from commit(), but not from exec(). Later releases throw a subclass. */
+    private static function toCommitError(DriverException $error): \Throwable
+    {
+        $cause = $error->getPrevious();
+        if (!($cause instanceof \PDOException) || !interface_exists(ServerInfoAwareConnection::class)) {
+            return $error;
+        }
+
+        return class_exists(PDOException::class) ? PDOException::new($cause) : $cause;
+    }
+
+    /** Deferred constraints and triggers run once, where the write would have committed. */
+    private function runDeferredChecks(): void
     {
         if ($this->isPostgresql) {
-            $this->execute(
-                'SAVEPOINT outbox_check',
-                'SET CONSTRAINTS ALL IMMEDIATE',
-                'ROLLBACK TO SAVEPOINT outbox_check',
-                'RELEASE SAVEPOINT outbox_check',
-            );
+            $this->driver->exec('SET CONSTRAINTS ALL IMMEDIATE');
+        }
+    }
+
+    /** After a deadlock, MySQL has rolled back and would still accept COMMIT. It keeps no savepoint then. */
+    private function checkStillOpen(\Throwable $cause): void
+    {
+        $this->rememberInsertId();
+        try {
+            $this->driver->exec('SAVEPOINT outbox_statement');
+            $this->driver->exec('RELEASE SAVEPOINT outbox_statement');
+        } catch (\Throwable) {
+            $this->lose($cause);
         }
     }
 
@@ -317,7 +344,7 @@ final class HeldTransaction
     private function rollBackTo(string $savepoint, ?\Throwable $cause = null): void
     {
         try {
-            $this->execute("ROLLBACK TO SAVEPOINT $savepoint");
+            $this->driver->exec("ROLLBACK TO SAVEPOINT $savepoint");
         } catch (\Throwable $error) {
             $this->lose($cause ?? $error);
         }
@@ -336,15 +363,6 @@ final class HeldTransaction
             $this->driver->rollBack();
         } catch (\Throwable) {
             // The database has ended the transaction already.
-        }
-    }
-
-    /** Only PDO takes several statements in one round trip. */
-    private function execute(string ...$statements): void
-    {
-        $isBatch = $this->isPostgresql && $this->driver->getNativeConnection() instanceof \PDO;
-        foreach ($isBatch ? [implode('; ', $statements)] : $statements as $sql) {
-            $this->driver->exec($sql);
         }
     }
 }

@@ -12,22 +12,37 @@ use Doctrine\DBAL\Driver\Middleware\AbstractStatementMiddleware;
 use Doctrine\DBAL\Driver\Result;
 use Doctrine\DBAL\Driver\Statement;
 use Doctrine\DBAL\TransactionIsolationLevel;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Events;
 
 /** @internal puts a HeldTransaction between DBAL and its driver while a quiet scope is open */
 final class HoldingConnection
 {
+    /** Their `postFlush` listeners update a search index, purge an HTTP cache or publish to Mercure. */
+    private const OBSERVING_BUNDLES = '/^(?:FOS\\\\ElasticaBundle|ApiPlatform)\\\\/';
+
+    /** The default of `mysqlnd.net_read_timeout`. */
+    private const DAY_IN_SECONDS = 86_400;
+
     /**
      * Calls $work with a HeldTransaction, which holds nothing before DBAL 3.3.
      *
      * @param \Closure(HeldTransaction): mixed $work
      */
-    public static function during(Connection $connection, Sql $sql, \Closure $work): mixed
+    public static function during(EntityManagerInterface $entityManager, Sql $sql, \Closure $work): mixed
     {
+        $connection = $entityManager->getConnection();
         $driver = self::findDriver($connection);
         if (null === $driver) {
-            return $work(HeldTransaction::create(null, false, false));
+            return $work(HeldTransaction::create(null));
         }
-        $held = HeldTransaction::create($driver, $sql->isPostgresql(), $connection->isTransactionActive());
+        $held = HeldTransaction::create(
+            $driver,
+            $sql->isPostgresql(),
+            $connection->isTransactionActive(),
+            holdsTransactions: !self::isFlushObserved($entityManager),
+            holdsDuringReads: !($sql->isMysql() && self::hasReadTimeout($connection)),
+        );
         // Only DBAL keeps the wrapper alive, so that close() and exit() commit through its destructor.
         $wrapper = \WeakReference::create(self::replace($connection, $driver, self::wrap($driver, $held)));
         try {
@@ -59,6 +74,26 @@ final class HoldingConnection
         return TransactionIsolationLevel::SERIALIZABLE === $connection->getTransactionIsolation()
             ? null
             : (fn() => $this->_conn)->call($connection);
+    }
+
+    /** Whether a library tells others of a flush, which therefore has to commit at once. */
+    private static function isFlushObserved(EntityManagerInterface $entityManager): bool
+    {
+        $events = $entityManager->getEventManager();
+        $listeners = $events->hasListeners(Events::postFlush) ? $events->getListeners(Events::postFlush) : [];
+
+        return [] !== preg_grep(self::OBSERVING_BUNDLES, array_map('get_debug_type', $listeners));
+    }
+
+    /** MySQL's client gives up a slow read by closing the connection, which would undo a held write. */
+    private static function hasReadTimeout(Connection $connection): bool
+    {
+        $options = $connection->getParams()['driverOptions'] ?? [];
+        if ($connection->getNativeConnection() instanceof \mysqli && isset($options[\MYSQLI_OPT_READ_TIMEOUT])) {
+            return true;
+        }
+
+        return (int) (\ini_get('mysqlnd.net_read_timeout') ?: self::DAY_IN_SECONDS) < self::DAY_IN_SECONDS;
     }
 
     /** DBAL has no public way to add a middleware to a connection. */
@@ -118,7 +153,11 @@ final class HoldingConnection
 
             public function lastInsertId($name = null): int|string
             {
-                return $this->held->insertId ?? parent::lastInsertId(...\func_get_args());
+                $arguments = \func_get_args();
+
+                // On PostgreSQL this is a query, which can fail.
+                return $this->held->insertId ??
+                    $this->held->onStatement('SELECT lastval()', fn() => parent::lastInsertId(...$arguments));
             }
 
             public function beginTransaction(): void

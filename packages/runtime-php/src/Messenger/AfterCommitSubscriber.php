@@ -29,10 +29,10 @@ final class AfterCommitSubscriber implements EventSubscriberInterface
         $this->scopes->sendCommitted();
     }
 
-    /** Runs after the response or the acknowledgement, so nobody waits for the notes. */
+    /** Runs after the response or the acknowledgement: nobody waits for the notes, or will end a transaction. */
     public function finish(): void
     {
-        $this->scopes->sendCommitted();
+        $this->scopes->sendUncommitted();
         $this->legacySends->flush();
     }
 }

@@ -83,7 +83,7 @@ final class QuietSenders
                 $envelope = $tracer->send([$traced[$index]], $sendOne) ?? $envelope;
             }
         };
-        $publish = QuietPublish::create($scope, [$message], $store, $scope->alsoSends ? $send : null);
+        $publish = QuietPublish::create($scope, [$message], $store, $send);
         $publish->postpone = $this->postponed[$message] ?? null;
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $publish->undo = fn() => $this->locks->release($envelope);

@@ -16,18 +16,23 @@ final class QuietPublish
     /** Hands a closure to Messenger, which calls it when the current message has been handled. */
     public ?\Closure $postpone = null;
 
+    /** The direct send, unless the scope leaves that to the relay. */
+    public ?\Closure $send;
+
     /** @param object[] $messages */
     private function __construct(
         public Scope $scope,
         public array $messages,
         public \Closure $store,
-        public ?\Closure $send,
-    ) {}
+        public ?\Closure $directSend,
+    ) {
+        $this->send = $scope->alsoSends ? $directSend : null;
+    }
 
     /**
      * @param object[]                             $messages
      * @param \Closure(object, array-key): ?string $store    returns the id of the outbox row, if it has made one
-     * @param (\Closure(object[]): mixed)|null     $send     null if storing is all
+     * @param (\Closure(object[]): mixed)|null     $send     null for `doctrine://`, where storing is sending
      */
     public static function create(Scope $scope, array $messages, \Closure $store, ?\Closure $send): self
     {

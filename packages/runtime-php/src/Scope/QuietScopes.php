@@ -15,8 +15,6 @@ use Psr\Log\LoggerInterface;
 /** @internal runs quiet scopes: a publish is stored, the held write commits, and then the message is sent */
 final class QuietScopes
 {
-    private const TRANSACTION_ABORTED = '25P02';
-
     /** @var list<array{QuietPublish, \Closure}> stored, and to be sent after the next commit */
     private array $due = [];
 
@@ -49,9 +47,10 @@ final class QuietScopes
         }
         $this->scopes->sendCommitted();
 
-        return HoldingConnection::during($this->entityManager->getConnection(), $this->sql, function (
-            HeldTransaction $held,
-        ) use ($scope, $work): mixed {
+        return HoldingConnection::during($this->entityManager, $this->sql, function (HeldTransaction $held) use (
+            $scope,
+            $work,
+        ): mixed {
             try {
                 return $this->runHolding($scope, $work, $this->scopes->held = $held);
             } finally {
@@ -79,9 +78,9 @@ final class QuietScopes
         $isTogether = $publish->scope->quiet->together;
         if (null !== $publish->postpone) {
             $this->postpone($publish);
-        } elseif ($this->waitsForCommit($publish)) {
+        } elseif (null === $publish->send || $this->waitsForCommit($publish)) {
             $this->sendAfterCommit($publish);
-        } elseif (null !== $publish->send) {
+        } else {
             $later = $isTogether ? $publish->defer($publish->send) : null;
             $send = static fn() => null === $later ? ($publish->send)($publish->messages) : $later->send([]);
             $this->due[] = [$publish, $send];
@@ -148,6 +147,11 @@ final class QuietScopes
         }
         // A send that fails now would have kept the work from getting as far as its own error.
         $this->commitAndSend();
+        $leavesTransactionOpen = 0 === $scope->level && $this->transactions->level() > 0;
+        // After an error, a caller may be about to roll back.
+        if ($leavesTransactionOpen && null === $error && [] === $this->scopes->quiet) {
+            $this->commitAndSend(fn() => $this->scopes->sendUncommitted());
+        }
 
         return null === $error ? $result : throw $error;
     }
@@ -169,9 +173,6 @@ final class QuietScopes
         } else {
             $this->due[] = [$publish, static fn() => ($publish->send)($messages)];
         }
-        if (null === $this->current()) {
-            $this->commitAndSend();
-        }
     }
 
     private function store(QuietPublish $publish): void
@@ -185,9 +186,12 @@ final class QuietScopes
                 $id = null === $held ? $insert() : (null === $held->loss ? $held->join($insert) : throw $held->loss);
                 $publish->rowIds += null === $id ? [] : [$key => $id];
             } catch (\Throwable $error) {
-                // The row would be rolled back anyway, so the work goes on to its own error.
-                $isDoomed = $error instanceof DriverException && self::TRANSACTION_ABORTED === $error->getSQLState();
+                // The work has caught an error of its transaction, and the message may tell of that.
+                $isDoomed =
+                    $error instanceof DriverException && HeldTransaction::TRANSACTION_ABORTED === $error->getSQLState();
                 if ($isDoomed && $publish->scope->lists($message)) {
+                    $publish->send = $publish->directSend;
+
                     continue;
                 }
                 if (null === $publish->send || null !== $held?->loss) {
@@ -217,7 +221,16 @@ final class QuietScopes
         if (null !== $publish->undo && $publish->isStored()) {
             $sends[] = DeferredSend::onRollback(reset($publish->messages), reset($publish->rowIds), $publish->undo);
         }
-        $this->scopes->sendAfterCommit($this->transactions, $sends);
+        $fallbacks = $this->mayNeedDirectSend($publish) ? [$publish->defer($publish->directSend, true)] : [];
+        $this->scopes->sendAfterCommit($this->transactions, $sends, $fallbacks);
+    }
+
+    /** No relay sees a row whose transaction never ends. A test's transaction is meant to stay open. */
+    private function mayNeedDirectSend(QuietPublish $publish): bool
+    {
+        $isLeftToRelay = null === $publish->send && null !== $publish->directSend;
+
+        return $isLeftToRelay && $this->transactions->level() > 0 && 'test' !== ScopeSwitch::readVariable('APP_ENV');
     }
 
     private function postpone(QuietPublish $publish): void
@@ -226,10 +239,8 @@ final class QuietScopes
         $mayRollBack = $this->transactions->level() > 0;
         ($publish->postpone)(function () use ($publish, $mayRollBack): void {
             unset($this->postponed[spl_object_id($publish)]);
-            if (null === $publish->send) {
-                return;
-            }
-            if ($publish->scope->quiet->inTransaction && $this->waitsForCommit($publish)) {
+            $waits = $publish->scope->quiet->inTransaction && $this->waitsForCommit($publish);
+            if (null === $publish->send || $waits) {
                 $this->sendAfterCommit($publish);
 
                 return;

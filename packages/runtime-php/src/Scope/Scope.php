@@ -12,6 +12,9 @@ final class Scope
     /** @var list<DeferredSend> */
     public array $sends = [];
 
+    /** @var list<DeferredSend> of messages that are only stored; made if their transaction never ends */
+    public array $fallbacks = [];
+
     /** @var array<string, true> rows that are rolled back only together with the whole scope, by id */
     public array $rows = [];
 

@@ -28,6 +28,7 @@ final class Scopes
     private \WeakMap $stored;
 
     private \Closure $findExisting;
+    private bool $sendsAtShutdown = false;
 
     public Tracer $tracer;
 
@@ -285,11 +286,23 @@ final class Scopes
         });
     }
 
-    /** @param list<DeferredSend> $sends are left to sendCommitted() */
-    public function sendAfterCommit(Transactions $transactions, array $sends): void
+    /**
+     * @param list<DeferredSend> $sends     are left to sendCommitted()
+     * @param list<DeferredSend> $fallbacks are left to sendUncommitted()
+     */
+    public function sendAfterCommit(Transactions $transactions, array $sends, array $fallbacks): void
     {
-        $this->waiting[] = $scope = Scope::withoutMessages($transactions);
-        $scope->sends = $sends;
+        $scope = Scope::withoutMessages($transactions);
+        [$scope->sends, $scope->fallbacks] = [$sends, $fallbacks];
+        $this->wait($scope);
+    }
+
+    /** Sends what waits for a transaction that nobody is going to end, unless its work was rolled back. */
+    public function sendUncommitted(): void
+    {
+        while (!$this->isOpen() && null !== ($scope = array_shift($this->waiting))) {
+            $this->send([...$scope->sends, ...$scope->transactions->level() > 0 ? $scope->fallbacks : []], [], false);
+        }
     }
 
     /**
@@ -402,8 +415,25 @@ final class Scopes
         $this->send($now, [], true);
         $scope->sends = $later;
         if ([] !== $later) {
-            $this->waiting[] = $scope;
+            $this->wait($scope);
         }
+    }
+
+    private function wait(Scope $scope): void
+    {
+        $this->waiting[] = $scope;
+        if ($this->sendsAtShutdown) {
+            return;
+        }
+        // After exit(), and in a script that only boots the kernel, no event marks the end.
+        $this->sendsAtShutdown = true;
+        $self = \WeakReference::create($this);
+        register_shutdown_function(static function () use ($self): void {
+            $hasCrashed = \E_ERROR === (error_get_last()['type'] ?? null);
+            if (!$hasCrashed) {
+                $self->get()?->sendUncommitted();
+            }
+        });
     }
 
     /**

@@ -17,8 +17,7 @@ use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 final class Tracer
 {
     private const CONTROL =
-        '/^\s*(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE' .
-        '|SET (?:TRANSACTION|CONSTRAINTS|LOCAL lock_timeout))\b/i';
+        '/^\s*(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE' . '|SET (?:TRANSACTION|CONSTRAINTS))\b/i';
     private const WRITE = '/^(?:WITH\b.*[()] ?)?(?:INSERT|UPDATE|DELETE|REPLACE(?! ?\()|MERGE|TRUNCATE|CALL)\b/i';
 
     private ?TraceFolder $folder;

@@ -1,34 +1,68 @@
 /** Finds the steps before which a quiet scope has to commit, because others could notice its open transaction. */
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findMiddlewareRelease } from '../rules/locks.js';
+import { isFlushObserved } from '../rules/observing-bundles.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { findBlindReads, findTiedInserts } from '../rules/shared-transaction.js';
+import { findBlindReads } from '../rules/shared-transaction.js';
 import { isSetting } from '../rules/tenants.js';
 import { needsOwnTransaction } from '../rules/transaction.js';
 import { nameOf } from '../source/nodes.js';
-import { isUnknownCall } from '../trace/external-calls.js';
+import { isUnknownCall, mayWriteUnseen } from '../trace/external-calls.js';
 import { ownMiddleware } from '../trace/middleware.js';
 import { outsideEffectOf } from '../trace/outside-effects.js';
 import { isLockingRead } from '../trace/row-changes.js';
-import { isSameUnit, isWrite, loopsAround, mayPrecede, rootOf, type Step } from '../trace/steps.js';
+import {
+  isSameUnit,
+  isWrite,
+  loopsAround,
+  mayPrecede,
+  picking,
+  rootOf,
+  type Level,
+  type Step,
+} from '../trace/steps.js';
 import { surveyOf } from '../trace/traces.js';
-import { runsWith } from './order.js';
+import { leadsTo, runsWith } from './order.js';
+import { needsCommitFirst } from './selects.js';
 
 /** `publishes` are those that the scope stores. A step whose index is not whole stands for what a call does unseen. */
 export function findBarriers(plan: ScopePlan, publishes: readonly Step[]): readonly Step[] {
-  const shared = new Set([...findBlindReads(plan), ...findTiedInserts(plan)]);
+  const blind = new Set(findBlindReads(plan));
   return [
-    ...plan.steps.filter((step) => !publishes.includes(step) && (shared.has(step) || isBarrier(plan, step))),
+    ...plan.steps.filter((step) => !publishes.includes(step) && (blind.has(step) || isBarrier(plan, step))),
     ...findEmptyTransactions(plan.steps),
+    ...findUnheldWrites(plan),
     ...findHiddenReleases(plan),
     ...findMiddlewareCalls(plan, publishes),
-  ].toSorted((a, b) => a.index - b.index);
+  ]
+    .map((step) => (mayBeOutsideTransaction(plan.steps, step) ? { ...step, transactions: [] } : step))
+    .toSorted((a, b) => a.index - b.index);
 }
+
+/** The trace counts a step as in a transaction also if a branch has skipped the begin, or has rolled back. */
+function mayBeOutsideTransaction(steps: readonly Step[], step: Step): boolean {
+  const isInDoubt = (opening: Level): boolean => {
+    const begin = controlsAmong(steps).find(({ frame, node }) => frame === opening.frame && node === opening.node);
+    if (begin === undefined) return false;
+    const rollsBack = (each: Step): boolean =>
+      each.kind === 'rollback' && each.index > begin.index && leadsTo(each, step);
+    return !runsWith(begin, step) || controlsAmong(steps).some(rollsBack);
+  };
+  return step.transactions.length > 0 && step.transactions.every(isInDoubt);
+}
+
+const controlsAmong = picking('begin', 'rollback');
 
 /** Returns the steps that change rows. The end of a transaction does so only if it flushes a change. */
 export function findRowWrites(steps: readonly Step[]): readonly Step[] {
   return steps.filter((step) => changesRows(step) && (!endsTransaction(step) || flushesChange(steps, step)));
+}
+
+/** Whether a step is a call that may write unseen. The run time holds and counts that write like any other. */
+export function isUnresolved({ code }: ScopePlan, step: Step): boolean {
+  if (step.kind !== 'library' && step.kind !== 'external') return false;
+  return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step);
 }
 
 function endsTransaction({ file, node }: Step): boolean {
@@ -53,6 +87,19 @@ function findEmptyTransactions(steps: readonly Step[]): readonly Step[] {
   });
 }
 
+/** The run time commits these at once: a function that a query calls, and a transaction that a bundle tells others of. */
+function findUnheldWrites({ code, steps }: ScopePlan): readonly Step[] {
+  const isUnheld = (step: Step): boolean => {
+    if (step.kind === 'commit') return step.transactions.length === 1 && isFlushObserved(code);
+    if (step.transactions.length > 0) return false;
+    if (step.kind === 'flush') return isFlushObserved(code);
+    return step.kind === 'statement' && needsCommitFirst(code, step);
+  };
+  return steps
+    .filter(isUnheld)
+    .map((step) => ({ ...step, kind: 'connection', index: step.index + 0.5, transactions: [] }));
+}
+
 /** Whether a step changes rows, and is not only a setting or a change of the schema. */
 function changesRows(step: Step): boolean {
   return isWrite(step) && !isSetting(step) && !(step.kind === 'statement' && needsOwnTransaction(step));
@@ -72,7 +119,13 @@ function isBarrier(plan: ScopePlan, step: Step): boolean {
     case 'statement':
       return !changesRows(step);
     case 'read':
-      return isLockingRead(step) || isSetting(step) || mayWait(step) || mayBeStale(plan, step);
+      return (
+        isLockingRead(step) ||
+        isSetting(step) ||
+        needsCommitFirst(plan.code, step) ||
+        mayWait(step) ||
+        mayBeStale(plan, step)
+      );
     default:
       return /^(?:cache-read|lock|unlock|exit)$/.test(step.kind);
   }

@@ -19,8 +19,9 @@ import {
   type Level,
   type Step,
 } from '../trace/steps.js';
+import { isUnresolved } from './barriers.js';
 import { leadsTo } from './order.js';
-import { isHeldAt, statementOf, type Span } from './spans.js';
+import { statementOf, type Span } from './spans.js';
 
 export interface Commits {
   readonly region: Region;
@@ -60,7 +61,7 @@ export function planCommits(
 ): Commits {
   const spans = all.spans.filter(({ publish }) => isIn(region, publish));
   const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
-  const writes = plan.steps.filter((step) => isWrite(step) && isIn(region, step));
+  const writes = plan.steps.filter((step) => isIn(region, step) && (isWrite(step) || isUnresolved(plan, step)));
   const senders = spans.filter((span) => sendsInPlace(plan, span));
   // The run time would delay another publish of a listed class too.
   const isTogether =
@@ -79,10 +80,10 @@ export function planCommits(
         !triesAround(publish).some((each) => isIn(region, each)),
     );
   const needed = barriers.flatMap((barrier) => {
-    const held = writes.filter((write) => isHeldAt(write, barrier) && isBefore(region, write, barrier));
+    const held = writes.filter((write) => barrier.transactions.length === 0 && isBefore(region, write, barrier));
     const open = held.filter((write) => !isCommitted(write, barrier));
     const statement = statementOf(barrier, region.fn);
-    const fits = statement !== undefined && !open.some((write) => contains(statement, rootOf(write).node));
+    const fits = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
     return open.length === 0 ? [] : { barrier, statement: fits ? statement : undefined };
   });
   const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
@@ -95,6 +96,13 @@ export function planCommits(
         !writes.some((write) => contains({ start: other.start, end: statement.start }, rootOf(write).node)),
     );
   return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), obstacle };
+}
+
+/** Whether one run of a statement can write and then reach a barrier, so that a commit before it does not help. */
+function isHeldWithin(statement: PhpNode, write: Step, barrier: Step): boolean {
+  if (!contains(statement, rootOf(write).node)) return false;
+  const isRepeatedWithin = loopsAround(write).some((loop) => contains(statement, rootOf(loop).node));
+  return write.index < barrier.index || isRepeatedWithin;
 }
 
 /** A loop around the scope does not count, since each round has a scope of its own. */

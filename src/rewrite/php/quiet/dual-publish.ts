@@ -33,11 +33,13 @@ import { bodyOf, contains, describe, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion } from '../source/region.js';
+import { messageClass } from '../trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../trace/regions.js';
-import { rootOf, viaText } from '../trace/steps.js';
+import { publishesAmong, rootOf, viaText, type Step } from '../trace/steps.js';
 import { surveyFrom } from '../trace/traces.js';
 import { findBarriers } from './barriers.js';
 import { isIn, planCommits, sendsInPlace, type Commits } from './commits.js';
+import { checkFailureNotice } from './failure-notices.js';
 import { findProtection, type Protected } from './protection.js';
 import { findQuietRegions, findSpans, withClearPositions, type Span } from './spans.js';
 
@@ -159,6 +161,17 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   checkDeferredHandlers(plan);
   checkMovable(region, verdict);
   checkConnection(plan);
+  const hasOuter =
+    plan.isJoined ||
+    hasCallerWithTransaction(code, handler) ||
+    findOuterTransactions({ ...plan, steps: survey.steps }).length > 0;
+  // The run time takes each message of a listed class, also one that the scan pairs with no write.
+  const mayBeListed = (step: Step): boolean => {
+    const type = messageClass(code, step, 0);
+    return type === null || code.project.lineage(type).some((name) => messages.includes(name));
+  };
+  for (const step of publishesAmong(plan.steps))
+    if (spans.some(({ publish }) => publish === step) || mayBeListed(step)) checkFailureNotice(survey, step, hasOuter);
   for (const span of spans) {
     checkClosures(plan, span.publish);
     checkLaterChange(plan, span.publish);
@@ -179,10 +192,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     isTogether: commits.isTogether,
     afterFlush: [...new Set(afterFlush)],
     isInTransaction:
-      plan.isJoined ||
-      hasCallerWithTransaction(code, handler) ||
-      findOuterTransactions({ ...plan, steps: survey.steps }).length > 0 ||
-      spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
+      hasOuter || spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
     withdraws: reaction !== undefined,
     holds: commits.obstacle === undefined,
   };

@@ -1,8 +1,17 @@
 /** The order of the steps within one round of a handler. */
 import { leavesFunction } from '../source/flow.js';
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { ancestorsOf, contains, isLoop } from '../source/nodes.js';
-import { catchAround, finallyAround, isInside, mayPrecede, rethrows, rootOf, type Step } from '../trace/steps.js';
+import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../source/nodes.js';
+import {
+  catchAround,
+  finallyAround,
+  isInside,
+  levelsOf,
+  mayPrecede,
+  rethrows,
+  rootOf,
+  type Step,
+} from '../trace/steps.js';
 
 /** Whether `second` may run after `first`, without going round a loop. */
 export function leadsTo(first: Step, second: Step): boolean {
@@ -29,4 +38,20 @@ export function runsWith(first: Step, second: Step): boolean {
   const [from, to] = [rootOf(first), rootOf(second).node];
   const isOptional = (node: PhpNode): boolean => (BRANCHES.test(node.type) || isLoop(node)) && !contains(node, to);
   return !ancestorsOf(from.node, from.frame.fn).some(isOptional);
+}
+
+/** Whether a later step runs whenever `first` has, unless something throws. It also looks into the functions on the way. */
+export function mustFollow(first: Step, second: Step): boolean {
+  const earlier = levelsOf(first);
+  return levelsOf(second).every(({ frame, node }) => {
+    const from = earlier.find((level) => level.frame === frame)?.node;
+    if (from === node) return true;
+    const isOptional = (each: PhpNode): boolean => {
+      const isBranch = BRANCHES.test(each.type) || isLoop(each) || isClosure(each);
+      return isBranch && !(from !== undefined && contains(each, from));
+    };
+    const isReturnOnTheWay = (each: PhpNode): boolean =>
+      each.type === 'return_statement' && each.start >= (from?.end ?? 0) && each.end <= node.start;
+    return !ancestorsOf(node, frame.fn).some(isOptional) && findOwn(frame.statements, isReturnOnTheWay).length === 0;
+  });
 }

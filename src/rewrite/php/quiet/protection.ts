@@ -6,9 +6,6 @@ import { isIn, repeats, sendsInPlace, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, runsWith } from './order.js';
 import type { Span } from './spans.js';
 
-/** The run time commits after this many writes. */
-const MAX_WRITES = 8;
-
 export interface Protected {
   readonly protection: Protection;
   /** Of `gap`, the calls in the way; of `last-write`, the first protected write. */
@@ -60,20 +57,16 @@ function protectionOf(
     ...(sends.includes(publish) && repeats(span) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
-  const cuts = writes.filter((write) => beginsTransaction(plan, span, writes, write));
+  const cuts = writes.filter((write) => beginsTransaction(span, writes, write));
   const from = Math.max(...[...breaks, ...cuts].map(({ index }) => index));
   const first = writes.find((write) => write.index >= from && isIn(region, write));
   const isWhole = breaks.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
   return isWhole ? { protection: 'all-writes', places: [] } : { protection: 'last-write', places: [first ?? publish] };
 }
 
-/** Whether the run time may commit other writes of a span, or an earlier round of this one, before a write. */
-function beginsTransaction({ code }: ScopePlan, { publish }: Span, writes: readonly Step[], write: Step): boolean {
+/** Whether the run time commits another write of a span, or an earlier round of this one, before a write. */
+function beginsTransaction({ publish }: Span, writes: readonly Step[], write: Step): boolean {
   const before = writes.filter((other) => leadsTo(other, write));
   if (before.some((other) => isSameUnit(other, write))) return false;
-  const joins = write.kind === 'statement' && write.transactions.length === 0 && !code.isOnMysql;
-  return (
-    loopsAround(unitOf(write)).some((loop) => !isInside(publish, loop)) ||
-    (before.length > 0 && (!joins || before.length >= MAX_WRITES))
-  );
+  return before.length > 0 || loopsAround(unitOf(write)).some((loop) => !isInside(publish, loop));
 }

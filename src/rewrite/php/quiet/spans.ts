@@ -8,7 +8,7 @@ import { ancestorsOf, contains, enclosingFunction, findAll, isCall, nameOf, type
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
 import { anchorOf, publishAnchors, withOwnTransactions } from '../trace/regions.js';
 import { catchAround, finallyAround, isSameUnit, mayPrecede, rootOf, type Step } from '../trace/steps.js';
-import { findRowWrites } from './barriers.js';
+import { findRowWrites, isUnresolved } from './barriers.js';
 import { alwaysPrecedes, leadsTo } from './order.js';
 
 /**
@@ -87,14 +87,18 @@ function mayShareClass({ code }: ScopePlan, one: Span, other: Span): boolean {
   return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
 }
 
-function positionOf({ steps, isJoined }: ScopePlan, span: Omit<Span, 'position'>): Position {
+function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
+  const { steps, isJoined } = plan;
   const { publish, findings, earlier, later } = span;
   const isInside = publish.transactions.length > 0;
   if (isJoined || (isInside && later.some((write) => isSameUnit(write, publish)))) return 'inside';
   const usual = isInside ? 'inside' : 'behind';
   if (later.length === 0) return usual;
   const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
-  const isMixed = later[0]?.kind === 'statement' && later.some(({ kind }) => kind === 'flush');
+  const mayWriteFirst = (step: Step): boolean =>
+    step.index < (later[0]?.index ?? 0) && leadsTo(publish, step) && isUnresolved(plan, step);
+  const isMixed =
+    (later[0]?.kind === 'statement' && later.some(({ kind }) => kind === 'flush')) || steps.some(mayWriteFirst);
   if (earlier.length === 0 && !followsWrite) return isMixed ? 'between' : 'ahead';
   const lastFlush = earlier.findLast(({ kind }) => kind === 'flush')?.index ?? -1;
   const isPersisted = steps.some(

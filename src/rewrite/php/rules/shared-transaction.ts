@@ -20,7 +20,7 @@ import type { PhpCode } from '../trace/code.js';
 import { reachOf, tablesReadBy } from '../trace/reads.js';
 import { surveyOf } from '../trace/traces.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
-import { isSameUnit, isWrite, mayPrecede, rootOf, loopsAround, unitOf, type Level, type Step } from '../trace/steps.js';
+import { isSameUnit, mayPrecede, rootOf, loopsAround, unitOf, type Level, type Step } from '../trace/steps.js';
 import { findTimedColumns, hasUniqueKey } from '../trace/tables.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import type { ScopePlan } from './plan-state.js';
@@ -47,15 +47,6 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
 
 function isOrderedByItsTime({ context }: PhpCode, { table, entity }: RowChange): boolean {
   return [table, toTableKey(shortName(entity?.name ?? table))].some((name) => isOrderedByTime(context, name));
-}
-
-/** Returns the statements whose rows would get the time of an earlier write from PostgreSQL, where their order matters. */
-export function findTiedInserts({ code, steps }: ScopePlan): readonly Step[] {
-  if (code.isOnMysql || steps.filter(isWrite).length < 2) return [];
-  const timed = findRowChanges(code, steps, []).filter((change) => change.kind === 'insert' && takesTime(code, change));
-  const isTied = (change: RowChange): boolean =>
-    timed.some((first) => first.table === change.table && isNewlyJoined(first.step, change.step));
-  return timed.filter((change) => isTied(change) && isOrderedByItsTime(code, change)).map(({ step }) => step);
 }
 
 /** Returns the reads that would miss the writes of other calls, unless this call's writes are committed first. */

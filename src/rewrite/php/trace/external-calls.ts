@@ -4,12 +4,12 @@ import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
-import { isMethodCall, isName, nameOf, type Located } from '../source/nodes.js';
+import { isCall, isMethodCall, isName, nameOf, type Located } from '../source/nodes.js';
 import { classOf } from './types.js';
 
 /** PHP's functions that wait, or act outside the process. */
 const EXTERNAL_FUNCTIONS =
-  /^(?:u?sleep|time_nanosleep|time_sleep_until|(?:mb_send_)?mail|curl_(?:multi_)?exec|p?fsockopen|stream_socket_\w+|socket_(?:connect|send\w*|write)|file_put_contents|fwrite|fputs|fputcsv|unlink|rename|copy|rmdir|move_uploaded_file|flock|exec|shell_exec|system|passthru|proc_open|popen|pcntl_(?:fork|exec)|(?:ftp|ssh2|ldap|imap)_\w+|apcu_(?:store|delete|clear_cache)|fastcgi_finish_request)$/i;
+  /^(?:u?sleep|time_nanosleep|time_sleep_until|(?:mb_send_)?mail|curl_(?:multi_)?exec|p?fsockopen|stream_socket_\w+|socket_(?:connect|send\w*|write)|file_put_contents|fwrite|fputs|fputcsv|unlink|rename|copy|rmdir|move_uploaded_file|flock|exec|shell_exec|system|passthru|proc_open|popen|pcntl_(?:fork|exec)|(?:ftp|ssh2|ldap|imap)_\w+|apcu_(?:store|add|inc|dec|cas|entry|delete|clear_cache)|shmop_write|shm_put_var|msg_send|posix_kill|touch|(?:sym)?link|session_(?:write_close|commit)|flush|ob_(?:end_)?flush|(?:fastcgi|litespeed|frankenphp)_finish_request)$/i;
 
 /** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
 const LOCAL_PACKAGES =
@@ -47,6 +47,8 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   const receiver = fieldOf(node, 'object');
   const type = receiverClass(code, call, resolved);
   if (name === 'sleep' || (name === 'move' && /File$/.test(type ?? ''))) return true;
+  if (/^send(?:Headers|Content)?$/.test(name) && /Response$/.test(type ?? '')) return true;
+  if (type === 'Doctrine\\ORM\\Cache') return name.startsWith('evict');
   if (type === null) return isMethodCall(node) && isUnknownClient(sourceOf(file, receiver), name);
   if (CACHES.test(type))
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
@@ -73,6 +75,13 @@ export function isUnknownCall(code: PhpCode, call: Located): boolean {
   const own = code.project.findClass(type);
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
   return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
+}
+
+/** Whether a call may run code that writes through the project's connection. A known client does not. */
+export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
+  if (!isCall(call.node) || !isUnknownCall(code, call)) return false;
+  const type = receiverClass(code, call, code.resolved(call)) ?? '';
+  return !CLIENTS.test(type) && !CACHES.test(type);
 }
 
 /** A project's class for the interface of a package's client may only be a test double, while production has the real one. */

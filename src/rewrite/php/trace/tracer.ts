@@ -111,7 +111,14 @@ class Tracer {
     if (effect === 'assign' || effect === 'assign-or-unlock') return this.assign(site, effect !== 'assign');
     this.add(effect, site);
     if (effect === 'begin') this.transactions = [...this.transactions, level];
-    if (effect === 'commit') this.transactions = this.transactions.slice(0, -1);
+    const ends = effect === 'commit' || (effect === 'rollback' && this.isBesideBegin(level));
+    if (ends) this.transactions = this.transactions.slice(0, -1);
+  }
+
+  /** A rollback in another block is a way out, and the transaction goes on after that block. */
+  private isBesideBegin({ frame, node }: Level): boolean {
+    const begin = this.transactions.at(-1);
+    return begin?.frame === frame && begin.node.parent?.parent === node.parent?.parent;
   }
 
   private add(kind: StepKind, site: Site): void {

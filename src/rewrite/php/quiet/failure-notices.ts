@@ -1,0 +1,48 @@
+/** Refuses a message that tells of a failure from inside a transaction. Its row would be rolled back with the work. */
+import { fieldOf } from '../../../frontends/php/syntax.js';
+import { isToOwnDatabase } from '../rules/own-database.js';
+import type { ScopePlan } from '../rules/plan-state.js';
+import { describe } from '../source/nodes.js';
+import { catchAround, finallyAround, isInside, isWrite, type Level, type Step } from '../trace/steps.js';
+import { leadsTo, mustFollow } from './order.js';
+
+/** `plan` has the steps of the whole handler. `hasOuter` says whether a caller may have a transaction open. */
+export function checkFailureNotice(plan: ScopePlan, publish: Step, hasOuter: boolean): void {
+  const reason = isToOwnDatabase(plan, publish) ? null : explainLoss(plan.steps, publish, hasOuter);
+  if (reason !== null)
+    plan.verdict.refuse(
+      finallyAround(publish) === undefined ? 'publish-in-catch' : 'publish-in-finally',
+      `${describe(publish)} is sent today although ${reason}. In the outbox it would be rolled back. Dispatch it outside the transaction.`,
+    );
+}
+
+/** Returns why a publish announces no write that commits, or null if it does. */
+export function explainLoss(steps: readonly Step[], publish: Step, hasOuter: boolean): string | null {
+  const isInTransaction = hasOuter || publish.transactions.length > 0;
+  const clause = catchAround(publish);
+  const later = steps.filter((step) => leadsTo(publish, step));
+  const end = later.find((step) => {
+    const undoes = step.kind === 'rollback' || (step.kind === 'throw' && isInTransaction);
+    if (!undoes) return step.kind === 'commit' && !hasOuter && mustFollow(publish, step);
+    return mustFollow(publish, step) || (clause !== undefined && isInside(step, clause));
+  });
+  if (end !== undefined && end.kind !== 'commit') return `${describe(end)} then undoes its transaction`;
+  if (!isInTransaction) return null;
+  if (isInFailedTransaction(steps, publish, hasOuter)) return 'its transaction has failed';
+  const first = steps.find((step) => isWrite(step) || step.kind === 'change');
+  const early = later.find((step) => step.kind === 'throw' && step.index < (first?.index ?? 0));
+  return early === undefined ? null : `${describe(early)} can end its transaction before anything is written`;
+}
+
+/** Whether a publish runs in a `finally`, or in the `catch` of a write, while the transaction around the `try` is open. */
+function isInFailedTransaction(steps: readonly Step[], publish: Step, hasOuter: boolean): boolean {
+  const isAround = (clause: Level): boolean =>
+    hasOuter || publish.transactions.some((opening) => !isInside(opening, clause));
+  const ending = finallyAround(publish);
+  if (ending !== undefined && isAround(ending)) return true;
+  const clause = catchAround(publish);
+  const body = clause && fieldOf(clause.node.parent ?? clause.node, 'body');
+  if (clause === undefined || body === undefined || !isAround(clause)) return false;
+  // A failed flush closes the entity manager, so that the transaction cannot commit.
+  return steps.some((step) => step.kind === 'flush' && isInside(step, { ...clause, node: body }));
+}

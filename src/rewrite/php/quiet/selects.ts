@@ -1,0 +1,35 @@
+/** Finds the queries that the run time keeps out of a held transaction. It mirrors `StatementKind.php`. */
+import { nameOf } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { expand } from '../trace/row-changes.js';
+import type { Step } from '../trace/steps.js';
+
+const STRING = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<<<['"]?(\w+)['"]?\n[^]*?\n\s*\1/g;
+const SELECT = /^(?:<<<\S+|.)[\s(]*(?:SELECT|WITH)\b/i;
+const WRITES_IN_WITH = /[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\s/i;
+const TELLS_TIME = /\b(?:now\s*\(|(?:CURRENT_|LOCAL)TIME(?:STAMP)?\b)/i;
+
+/** Keywords, types, and built-in functions that only compute. */
+const HARMLESS = new RegExp(
+  '^(?:select|from|join|lateral|on|using|where|having|by|and|or|not|in|exists|any|all|some|as' +
+    '|materialized|union|except|intersect|distinct|case|when|then|else|between|i?like|over|filter|group|values|row' +
+    '|array|limit|offset|index|match|against|cast|convert|(?:var)?char|decimal|numeric|count|sum|min|max|avg' +
+    '|bool_\\w+|\\w+_agg|group_concat|row_number|(?:dense_)?rank|coalesce|nullif|if(?:null)?|greatest|least|abs|round' +
+    '|floor|ceil|mod|lower|upper|[lr]?trim|(?:char_)?length|concat(?:_ws)?|substr(?:ing)?|replace|left|right' +
+    '|position|locate|md5|(?:un)?hex|extract|date(?:_(?:trunc|part|add|sub|format))?|year|month|day|unnest' +
+    '|to_(?:char|date|jsonb?|tsvector|tsquery)|jsonb?_\\w+|(?:next|curr|last)val|last_insert_id' +
+    '|pg_backend_pid|connection_id|now|current_\\w+)$',
+  'i',
+);
+
+/** Whether a query calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction. */
+export function needsCommitFirst(code: PhpCode, query: Step): boolean {
+  const strings = expand(query).match(STRING) ?? [];
+  if (query.kind === 'read' && !code.isOnMysql && strings.some((text) => TELLS_TIME.test(text))) return true;
+  const isSql = /^(?:fetch|exec|query$)/.test(nameOf(query.file, query.node));
+  return isSql && strings.some((text) => SELECT.test(text) && !WRITES_IN_WITH.test(text) && callsFunction(text));
+}
+
+function callsFunction(sql: string): boolean {
+  return (sql.match(/\w+(?=["`]?\s*\()/g) ?? []).some((name) => !HARMLESS.test(name));
+}
