@@ -10,6 +10,7 @@ import { refuse, startKeeper, tally } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
 const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts');
+const { withHazards } = await import('../test/oracle/php/hazards.ts');
 const batchSize = 100;
 
 const defaults = { count: '700', seed: '1', by: 'tool', form: 'default', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
@@ -19,8 +20,9 @@ if (!['default', 'closed', 'explicit'].includes(values.form)) refuse(`--form is 
 for (const name of ['count', 'seed', 'shrink']) if (!/^\d+$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a whole number.`);
 
 const ask = await startKeeper();
-const setting = { php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
-const programs = programsFrom(Number(values.seed), Number(values.count));
+const isQuiet = values.by === 'tool' && values.form === 'default';
+const setting = { hasOutages: isQuiet, php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
+const programs = programsFrom(Number(values.seed), Number(values.count)).map((each) => (isQuiet ? withHazards(each) : each));
 const reports = [];
 for (let first = 0; first < programs.length; first += batchSize) {
   const report = await runBatch({ ...setting, programs: programs.slice(first, first + batchSize) });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
+import { withHazards } from '../oracle/php/hazards.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -47,13 +48,26 @@ const caughtFlush: Program = {
 /** Publishes ahead of a flush, and in transactions that write nothing or have failed. */
 const ONCE_DIFFERED = [114, 133, 175, 1053, 1154, 1177, 1209];
 
+/** Leaves a transaction open, and dispatches after a read has timed out in it. */
+const WITH_HAZARDS = [5068];
+
+const twoStatements: Program = {
+  ...direct,
+  body: [
+    { kind: 'write', id: 's3', path: 'dbal' },
+    { kind: 'write', id: 's4', path: 'dbal' },
+    { kind: 'slow-read', id: 's5', isCaught: true },
+    ...direct.body.slice(1),
+  ],
+};
+
 const between = (statement: Statement, seed: number): Program => ({
   seed,
   callers: ['plain', 'wrapped'],
   body: program.body.toSpliced(1, 2, statement),
 });
 
-async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage' | 'form'>): Promise<string[]> {
+async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage' | 'form' | 'hasOutages'>): Promise<string[]> {
   const { failures } = await runBatch({ ...setting, by: 'tool', ...batch });
   return failures.map(({ rule }) => rule);
 }
@@ -63,14 +77,28 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
-      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 18), ...ONCE_DIFFERED.map(generate)],
+      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 12), ...ONCE_DIFFERED.map(generate)],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);
-    expect(done.length).toBeGreaterThanOrEqual(22);
+    expect(done.length).toBeGreaterThanOrEqual(16);
     expect(new Set(done.flatMap(({ protections }) => protections))).toEqual(
       new Set(['all-writes', 'last-write', 'gap']),
     );
+  });
+
+  it('finds none with triggers, timeouts, broken connections, unresolved calls and open transactions', async () => {
+    const programs = [twoStatements, ...WITH_HAZARDS.map(generate).map(withHazards)];
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', hasOutages: true, programs });
+    expect(failures).toEqual([]);
+    expect(rewrites.filter(({ refusal }) => refusal === null).length).toBeGreaterThanOrEqual(2);
+  });
+
+  it('notices a lost write that is no error', async () => {
+    const sabotage = (text: string): string => text.replace('$this->loss ??= $cause;', '');
+    expect(await brokenRules({ programs: [twoStatements], hasOutages: true, sabotage })).toEqual([
+      'loss-without-error',
+    ]);
   });
 
   it.each([

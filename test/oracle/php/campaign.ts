@@ -1,7 +1,8 @@
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
+import { breakRules } from './compare-quiet.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
-import { generate, simplifications, type Program } from './grammar.js';
-import { createHost, type Case, type Host, type Outcome } from './host.js';
+import { all, generate, simplifications, type Program } from './grammar.js';
+import { createHost, type Case, type Fault, type Host, type Outcome } from './host.js';
 import { baseFiles, byHand, byTool, withOutbox, withPrograms, type Form, type Rewrite } from './project.js';
 import { folderOf, render, type Files } from './render.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
@@ -16,6 +17,8 @@ export interface Batch {
   readonly by: 'tool' | 'hand';
   /** What the tool is asked to write. */
   readonly form?: Form;
+  /** Whether statements also time out, and the connection breaks at each. Only for quiet scopes. */
+  readonly hasOutages?: boolean;
   /** How many failing programs are shrunk. */
   readonly shrink?: number;
   /** Changes each file of the rewritten project, to show that the oracle notices. */
@@ -73,16 +76,36 @@ async function shrink(host: Host, batch: Batch, failure: Failure): Promise<Failu
 const WEAKEST_FIRST = ['gap', 'last-write'] as const;
 
 async function check(host: Host, batch: Batch): Promise<Report> {
-  const { programs, by, form = 'default', sabotage = (text) => text } = batch;
+  const { programs, by, form = 'default', hasOutages = false, sabotage = (text) => text } = batch;
   const base = baseFiles();
   const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs, form);
   const accepted = programs.filter((program) => rewrites.get(program)?.refusal === null);
-  const baseline = await runOld(host.load(withPrograms(base, accepted)), accepted);
+  const runBefore = host.load(withPrograms(base, accepted));
+  const baseline = await runOld(runBefore, accepted, hasOutages);
+  const oldBreaks = await runWithBreaks(
+    runBefore,
+    hasOutages ? baseline.map((each) => ({ ...each, outcome: each.old })) : [],
+  );
+  let comparisons = 2 * baseline.length;
   const failures = new Map<Program, Failure>();
   for (const stage of ['dual-publish', 'outbox-only'] satisfies RewriteStage[]) {
     const project = Object.entries(files[stage]).map(([file, text]) => [file, sabotage(text)] as const);
-    const outcomes = await host.load(Object.fromEntries(project))(baseline);
-    baseline.forEach((expected, at) => {
+    const runAfter = host.load(Object.fromEntries(project));
+    const outcomes = await runAfter(baseline);
+    const report = (runs: Runs, rule: Rule | undefined): void => {
+      const { program } = runs;
+      if (rule === undefined || failures.has(program)) return;
+      const before = render(program);
+      const after = project.filter(([file, text]) => file.startsWith(`${folderOf(program)}/`) && text !== before[file]);
+      failures.set(program, {
+        rule,
+        runs,
+        rewrite: rewrites.get(program) as Rewrite,
+        before,
+        after: Object.fromEntries(after),
+      });
+    };
+    const compared = baseline.map((expected, at) => {
       const { program } = expected;
       const rewrite = rewrites.get(program) as Rewrite;
       const find = (fault: string | null): number =>
@@ -102,20 +125,51 @@ async function check(host: Host, batch: Batch): Promise<Report> {
           files[stage][`${folderOf(program)}/${name}.php`]?.includes('withdraw: true'),
         ),
       };
-      const rule = failures.has(program) ? undefined : findBrokenRule(runs);
-      if (rule === undefined) return;
-      const before = render(program);
-      const after = project.filter(([file, text]) => file.startsWith(`${folderOf(program)}/`) && text !== before[file]);
-      failures.set(program, { rule, runs, rewrite, before, after: Object.fromEntries(after) });
+      report(runs, findBrokenRule(runs));
+      return { ...runs, outcome: runs.rewritten };
     });
+    // At outbox-only, a store that fails is an error by design.
+    const breaks = await runWithBreaks(runAfter, hasOutages && stage === 'dual-publish' ? compared : []);
+    comparisons += breaks.length;
+    for (const { outcome, ...broken } of breaks) {
+      const own = oldBreaks.filter(({ program, caller }) => program === broken.program && caller === broken.caller);
+      const runs = { ...broken, rewritten: outcome };
+      const oldWithBreaks = own.map((each) => each.outcome);
+      const names = Object.keys(breakRules) as (keyof typeof breakRules)[];
+      report(
+        runs,
+        names.find((name) => breakRules[name]({ ...runs, oldWithBreaks })),
+      );
+    }
   }
-  return { rewrites: [...rewrites.values()], comparisons: 2 * baseline.length, failures: [...failures.values()] };
+  return { rewrites: [...rewrites.values()], comparisons, failures: [...failures.values()] };
+}
+
+type Run = ReturnType<Host['load']>;
+
+/** Repeats each undisturbed run once for each of its statements, before which the connection breaks. */
+async function runWithBreaks<T extends Case & { readonly outcome: Outcome }>(
+  run: Run,
+  runs: readonly T[],
+): Promise<T[]> {
+  const cases = runs
+    .filter(({ fault }) => fault === null)
+    .flatMap((each) =>
+      Array.from({ length: each.outcome.statements }, (_, at) => ({ ...each, fault: `break ${at + 1}` as const })),
+    );
+  const outcomes = cases.length === 0 ? [] : await run(cases);
+  return cases.map((each, at) => ({ ...each, outcome: outcomes[at] as Outcome }));
+}
+
+function listTimeouts({ program, old }: Baseline): Fault[] {
+  const reads = all(program.body).some(({ kind }) => kind === 'slow-read') ? ['read'] : [];
+  return [...reads, ...old.items].map((label) => `timeout ${label}` as const);
 }
 
 type Baseline = Case & Pick<Runs, 'old' | 'undisturbed'>;
 
 /** Runs the old handlers undisturbed, and then with a fault at each thing that they did. */
-async function runOld(run: ReturnType<Host['load']>, programs: readonly Program[]): Promise<Baseline[]> {
+async function runOld(run: Run, programs: readonly Program[], hasTimeouts: boolean): Promise<Baseline[]> {
   const calm = programs.flatMap((program) => program.callers.map((caller): Case => ({ program, caller, fault: null })));
   const undisturbed = (await run(calm)).map((old, at) => ({ ...(calm[at] as Case), old, undisturbed: old }));
   const broken = undisturbed.find(
@@ -123,7 +177,9 @@ async function runOld(run: ReturnType<Host['load']>, programs: readonly Program[
   );
   if (broken !== undefined)
     throw new Error(`The program of seed ${broken.program.seed} fails before any rewrite: ${broken.old.error}`);
-  const faulty = undisturbed.flatMap((each) => faultsOf(each.old).map((fault) => ({ ...each, fault })));
+  const faulty = undisturbed.flatMap((each) =>
+    [...faultsOf(each.old), ...(hasTimeouts ? listTimeouts(each) : [])].map((fault) => ({ ...each, fault })),
+  );
   const outcomes = await run(faulty);
   return [...undisturbed, ...faulty.map((each, at) => ({ ...each, old: outcomes[at] as Outcome }))];
 }

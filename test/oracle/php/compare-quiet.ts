@@ -30,6 +30,16 @@ function isPostponed({ program }: Runs, step: string): boolean {
   );
 }
 
+/** Only a failure of the write that it announces drops a message. A notice announces none. */
+function mustBeSent({ program }: Runs, { step, meetsFailedWrite }: Message): boolean {
+  return !meetsFailedWrite || all(program.body).some(({ kind, id }) => kind === 'notice' && id === statementOf(step));
+}
+
+/** No row outlives a transaction that is never ended. */
+function isInAbandonedTransaction({ old }: Runs, { step }: Message): boolean {
+  return old.openTransactions > 0 && old.sent.some((each) => each.step === step && each.isInTransaction);
+}
+
 /** Returns the runs of the old handler of which the rewritten one has to match one; none if it has no counterpart. */
 function expectedOf(runs: Runs): readonly Outcome[] {
   const { stage, old, undisturbed, oldWithFailedSend } = runs;
@@ -85,7 +95,10 @@ function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
     // What a round of a loop writes after its publish is not what the next round announces.
     const isRepeated = old.sent.slice(0, at).some((each) => statementOf(each.step) === statementOf(step));
     const isOfEarlierRound = (label: string): boolean => isRepeated && roundOf(label) < roundOf(step);
-    const own = seen.filter((label) => !announced.includes(label) && !isOfEarlierRound(label));
+    // A protection covers the writes that the tool can see.
+    const own = seen.filter(
+      (label) => !label.startsWith('unseen') && !announced.includes(label) && !isOfEarlierRound(label),
+    );
     const isThere = (label: string): boolean => items.includes(label);
     return own.length > 0 && (protection === 'all-writes' ? own.some(isThere) : seen.every(isThere));
   });
@@ -95,11 +108,12 @@ function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
 export const quietRules = {
   'other-result': differs((outcome, runs) => [outcome.result, errorOf(outcome, runs)]),
   'other-rows': differs(({ items }) => items),
+  'other-trigger-effects': differs(({ triggerEffects }) => triggerEffects),
   'other-observations': differs(observations),
   'message-lost': (runs: Runs) => {
     const { rewritten } = runs;
     const isDue = (each: Message): boolean =>
-      !isPhantom(runs, each.step) || (!each.isRolledBack && isCommitted(each, rewritten));
+      !isPhantom(runs, each.step) || mustBeSent(runs, each) || (!each.isRolledBack && isCommitted(each, rewritten));
     const isMissing = (each: Message): boolean => isDue(each) && !stepsOf(deliveredBy(rewritten)).includes(each.step);
     const expected = expectedOf(runs);
     return expected.length > 0 && expected.every((outcome) => accepted(outcome).some(isMissing));
@@ -126,6 +140,8 @@ export const quietRules = {
       (each) =>
         isCommitted(each, undisturbed) &&
         !isCommitted(each, rewritten) &&
+        // A throw before the write is no rollback, so 'message-lost' demands this one.
+        !old.sent.some(({ step, meetsFailedWrite }) => step === each.step && !meetsFailedWrite) &&
         // The question about a gap names a phantom that stays one.
         !(protection === 'gap' && stepsOf(old.sent).includes(each.step)),
     ),
@@ -134,6 +150,7 @@ export const quietRules = {
       (each) =>
         isCommitted(each, runs.rewritten) &&
         !each.isRolledBack &&
+        !isInAbandonedTransaction(runs, each) &&
         each.step !== stepOf(runs, 'outbox') &&
         !(each.isRefused && runs.withdraws) &&
         !stepsOf(runs.rewritten.relayed).includes(each.step),
@@ -142,4 +159,28 @@ export const quietRules = {
     rewritten.items.some((label) => label.startsWith('undo') && label.endsWith('publish')) &&
     rewritten.sent.some(({ step, isRefused }) => isRefused && stepsOf(rewritten.relayed).includes(step)),
   'protection-broken': (runs: Runs) => runs.rewritten.snapshots.some((each) => breaksProtection(runs, each)),
+};
+
+/** A run of a rewritten handler whose connection breaks, with the old handler's runs for a break at each of its statements. */
+export interface BrokenRuns extends Runs {
+  readonly oldWithBreaks: readonly Outcome[];
+}
+
+/** The two handlers have other statements, so the rewritten one may end as the old one does for any of its breaks. */
+export const breakRules = {
+  'loss-without-error': (runs: BrokenRuns) => {
+    const { rewritten, undisturbed, oldWithBreaks } = runs;
+    const view = (outcome: Outcome): unknown => [outcome.error, outcome.items, observations(outcome, runs)];
+    const isAsBefore = [undisturbed, ...oldWithBreaks].some((each) => isDeepStrictEqual(view(each), view(rewritten)));
+    return rewritten.error === null && !isAsBefore;
+  },
+  'announces-lost-write': ({ rewritten, undisturbed, oldWithBreaks }: BrokenRuns) => {
+    const lacksWrite = (message: Message, outcome: Outcome): boolean =>
+      isCommitted(message, undisturbed) && !isCommitted(message, outcome);
+    const isAsBefore = ({ step }: Message): boolean =>
+      oldWithBreaks.some((old) => old.sent.some((each) => each.step === step && lacksWrite(each, old)));
+    return deliveredBy(rewritten).some((each) => lacksWrite(each, rewritten) && !isAsBefore(each));
+  },
+  'statement-repeated': ({ rewritten, undisturbed, oldWithBreaks }: BrokenRuns) =>
+    [undisturbed, ...oldWithBreaks].every((old) => old.triggerEffects.runs < rewritten.triggerEffects.runs),
 };

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Protection } from '../../../src/core/outcome.js';
-import { quietRules } from './compare-quiet.js';
+import { quietRules, type breakRules } from './compare-quiet.js';
 import { all } from './grammar.js';
 import type { Case, Fault, Message, Outcome } from './host.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
@@ -23,7 +23,7 @@ export interface Runs extends Case {
   readonly withdraws: boolean;
 }
 
-export type Rule = keyof typeof rules | keyof typeof quietRules;
+export type Rule = keyof typeof rules | keyof typeof quietRules | keyof typeof breakRules;
 
 /** Returns a fault for each thing that the undisturbed handler does. */
 export function faultsOf({ items, sent, external }: Outcome): Fault[] {
@@ -67,7 +67,12 @@ function swallowsInTransaction({ caller, program }: Runs): boolean {
 
 /** Each rule returns true if it is broken. These hold for every form. */
 const common = {
-  'leaked-transaction': ({ old, rewritten }: Runs) => rewritten.openTransactions > old.openTransactions,
+  'leaked-transaction': (runs: Runs) => {
+    // At outbox-only the error of a store takes the place of the broker's.
+    const failsToStore = runs.stage === 'outbox-only' && isFault(runs, /outbox/) && runs.rewritten.error !== null;
+    const old = (failsToStore ? runs.oldWithFailedSend : undefined) ?? runs.old;
+    return runs.rewritten.openTransactions > Math.max(old.openTransactions, runs.old.openTransactions);
+  },
   'stuck-row': ({ rewritten }: Runs) => rewritten.stuck.length > 0,
   'row-differs-from-message': ({ rewritten: { sent, relayed } }: Runs) =>
     sent.some((each) =>

@@ -17,6 +17,7 @@ const ifBoth = (count: string): string => `if (${count} >= 2) { ${send('both $la
 export const works = {
   nothing: '',
   'one shared row': add('1'),
+  'a trigger that catches its errors': sql('INSERT INTO visit VALUES (?)', '1'),
   count: ifBoth("$this->connection->fetchOne('SELECT COUNT(*) FROM item WHERE label = ?', [$label])"),
   'count by a repository': ifBoth("$this->items->count(['label' => $label])"),
   list: ifBoth("count($this->connection->fetchFirstColumn('SELECT id FROM item WHERE label = ?', [$label]))"),
@@ -60,6 +61,10 @@ export interface ConcurrentProgram extends Program {
 }
 
 export const SCHEMA = `CREATE TABLE IF NOT EXISTS tally (id int PRIMARY KEY, total int);
+CREATE TABLE IF NOT EXISTS visit (tally int);
+CREATE OR REPLACE FUNCTION count_visit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN UPDATE tally SET total = total + 1 WHERE id = NEW.tally; RETURN NEW; EXCEPTION WHEN OTHERS THEN RETURN NEW; END $$;
+CREATE OR REPLACE TRIGGER count_visit AFTER INSERT ON visit FOR EACH ROW EXECUTE FUNCTION count_visit();
 CREATE TABLE IF NOT EXISTS tag (name text UNIQUE);
 CREATE TABLE IF NOT EXISTS messenger_messages (id bigserial, body text, headers text, queue_name text, created_at timestamp, available_at timestamp, delivered_at timestamp);`;
 

@@ -36,6 +36,12 @@ export const outsideShapes = [
   'shared-mail',
 ] as const;
 
+/** Calls that write where the tool cannot see it: a package's service, a callable, a loop over hooks, an SQL function. */
+export const unseenShapes = ['service', 'callable', 'hooks', 'hooks-in-helper', 'function'] as const;
+
+/** Where a message stands that tells of a failure, and announces no write. */
+export const noticeShapes = ['branch', 'catch', 'helper', 'finally', 'rollback'] as const;
+
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
 export type Statement =
   | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
@@ -50,6 +56,16 @@ export type Statement =
   | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
   | { readonly kind: 'variable'; readonly id: string; readonly use: (typeof variableUses)[number] }
   | { readonly kind: 'outside'; readonly id: string; readonly shape: (typeof outsideShapes)[number] }
+  | { readonly kind: 'unseen'; readonly id: string; readonly shape: (typeof unseenShapes)[number] }
+  | { readonly kind: 'slow-read'; readonly id: string; readonly isCaught: boolean }
+  | {
+      readonly kind: 'notice';
+      readonly id: string;
+      readonly shape: (typeof noticeShapes)[number];
+      readonly isTaken: boolean;
+    }
+  /** Begins a transaction, and skips its commit if the branch is taken. */
+  | { readonly kind: 'left-open'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'flush' | 'clear' | 'read' | 'count' | 'assign' | 'external' | 'guard'; readonly id: string }
   | { readonly kind: 'return' | 'throw' | 'continue' | 'break'; readonly id: string; readonly isTaken: boolean }
   | { readonly kind: 'if' | 'else' | 'switch'; readonly id: string; readonly isTaken: boolean; readonly body: Block }

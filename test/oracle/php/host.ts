@@ -13,8 +13,8 @@ import { all, type Caller, type Program } from './grammar.js';
 import { startPair, type Pair } from './pair.js';
 import { controllerOf, type Files } from './render.js';
 
-/** What fails, and the label of the row or the step of the message at which it does. */
-export type Fault = `${'write' | 'commit' | 'send' | 'outbox' | 'external'} ${string}`;
+/** What fails, and at which row's label or message's step. The connection breaks before the statement of that number. */
+export type Fault = `${'write' | 'commit' | 'send' | 'outbox' | 'external' | 'timeout'} ${string}` | `break ${number}`;
 
 export interface Case {
   readonly program: Program;
@@ -32,6 +32,8 @@ export interface Message {
   readonly isInTransaction: boolean;
   /** It was sent in a transaction that was then rolled back. */
   readonly isRolledBack: boolean;
+  /** A write failed or was rolled back after it. False if its transaction had failed before, which it may tell of. */
+  readonly meetsFailedWrite: boolean;
   /** The send failed. */
   readonly isRefused: boolean;
   /** The labels of the rows that another connection saw during the send. */
@@ -52,6 +54,14 @@ export interface Outcome {
   /** The labels of the committed rows. */
   readonly items: readonly string[];
   readonly sent: readonly Message[];
+  /** How many statements the request has run. */
+  readonly statements: number;
+  /** The history of each transaction with its settings, and how often triggers have run and notified. */
+  readonly triggerEffects: {
+    readonly history: readonly string[];
+    readonly runs: number;
+    readonly notifications: number;
+  };
   readonly external: readonly string[];
   /** The external calls that were made while a transaction was open. */
   readonly inTransaction: readonly string[];

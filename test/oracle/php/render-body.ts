@@ -76,6 +76,7 @@ function lastAfter(statement: Statement, scope: Scope): Scope['last'] {
   const alwaysCompletes =
     statement.kind === 'transaction' ||
     statement.kind === 'call' ||
+    statement.kind === 'left-open' ||
     (statement.kind === 'try' && statement.ending !== 'swallow');
   if (!alwaysCompletes) return scope.last;
   const { last } = renderBlock(statement.body, { ...scope, methods: [] }).scope;
@@ -126,6 +127,22 @@ function render(statement: Statement, scope: Scope): Lines {
       return [`$this->http->request('POST', 'https://example.com/'.${labelOf(statement, scope)});`];
     case 'outside':
       return renderOutside(statement, scope);
+    case 'unseen':
+      return renderUnseen(statement, scope);
+    case 'slow-read': {
+      const read = "$total += $this->connection->fetchOne('SELECT total FROM report WHERE id = 1');";
+      return statement.isCaught ? ['try {', `    ${read}`, ...ENDINGS.swallow, '}'] : [read];
+    }
+    case 'notice':
+      return renderNotice(statement, scope, guarded);
+    case 'left-open':
+      return [
+        '$this->connection->beginTransaction();',
+        ...renderBlock(statement.body, scope).lines,
+        `if (!$flags['${id}']) {`,
+        '    $this->connection->commit();',
+        '}',
+      ];
     case 'return':
       return guarded([`return ['${id}'];`]);
     case 'continue':
@@ -184,6 +201,44 @@ function renderOutside(statement: Of<'outside'>, scope: Scope): Lines {
       '}',
     ],
     metric: [`$this->statsd->increment(${label});`],
+  }[shape];
+}
+
+function renderUnseen(statement: Of<'unseen'>, scope: Scope): Lines {
+  const { id, shape } = statement;
+  const label = labelOf(statement, scope);
+  const runHooks = (text: string): Lines => [
+    'foreach ($this->journal->getHooks() as $hook) {',
+    `    $hook(${text});`,
+    '}',
+  ];
+  if (shape === 'hooks-in-helper')
+    scope.methods.push(method(`private function tell${id}(string $text): void`, runHooks('$text')));
+  return {
+    service: [`$this->journal->record(${label});`],
+    callable: [`call_user_func($this->journal->getHooks()[0], ${label});`],
+    hooks: runHooks(label),
+    'hooks-in-helper': [`$this->tell${id}(${label});`],
+    function: [`$this->connection->fetchOne('SELECT add_item(?)', [${label}]);`],
+  }[shape];
+}
+
+function renderNotice(statement: Of<'notice'>, scope: Scope, guarded: (body: Lines) => Lines): Lines {
+  const { id, shape } = statement;
+  const label = labelOf(statement, scope);
+  const dispatch = `$this->bus->dispatch(new Changed(${label}, null));`;
+  const fail = `throw new \\DomainException('${id}');`;
+  const attempt = ['try {', ...indent(guarded([fail]))];
+  if (shape === 'helper')
+    scope.methods.push(
+      method(`private function refuse${id}(Changed $event): void`, ['$this->bus->dispatch($event);', fail]),
+    );
+  return {
+    branch: guarded([dispatch, fail]),
+    catch: [...attempt, '} catch (\\DomainException $exception) {', ...indent([dispatch, 'throw $exception;']), '}'],
+    helper: guarded([`$this->refuse${id}(new Changed(${label}, null));`]),
+    finally: [...attempt, '} finally {', `    ${dispatch}`, '}'],
+    rollback: guarded(['$this->connection->beginTransaction();', dispatch, '$this->connection->rollBack();', fail]),
   }[shape];
 }
 

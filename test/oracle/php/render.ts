@@ -44,6 +44,7 @@ const DEPENDENCIES = {
   cache: '\\Psr\\SimpleCache\\CacheInterface',
   index: '\\Elastica\\SearchableInterface',
   statsd: '\\DataDog\\DogStatsd',
+  journal: '\\Acme\\Audit\\Journal',
   logger: 'LoggerInterface',
   handler: 'Handler',
   outbox: 'Outbox',

@@ -29,7 +29,18 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     /** Null unless they are wanted. */
     public ?array $snapshots = null;
 
+    /** How many statements the request has begun. */
+    public int $statements = 0;
+
+    /** The database session that the fault `break <number>` ends before that statement. */
+    public int $session = 0;
+
     private Connection $observer;
+
+    /** The statement that has begun and not returned. */
+    private ?string $running = null;
+
+    private bool $isAborted = false;
 
     /** For each open transaction or savepoint, how many messages had been sent when it began. */
     private array $marks = [];
@@ -37,9 +48,17 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public function __construct(private Connection $connection)
     {
         $this->observer = DriverManager::getConnection($connection->getParams());
+        $this->observer->executeStatement('LISTEN item');
         $GLOBALS['statementObserver'] = function (string $moment, string $sql): void {
             if ('before' === $moment) {
+                $this->noteFailure();
+            }
+            $this->running = 'before' === $moment ? $sql : null;
+            if ('before' === $moment) {
                 $this->follow($sql);
+                if ($this->fault === 'break '.++$this->statements) {
+                    $this->observer->fetchOne('SELECT pg_terminate_backend(?)', [$this->session]);
+                }
             } elseif (null !== $this->snapshots && !preg_match('/^(?:BEGIN|SAVEPOINT|RELEASE|SELECT)/', $sql)) {
                 $rows = $this->observer->fetchFirstColumn("SELECT payload -> 'message' ->> 'step' FROM outbox");
                 $snapshot = ['items' => $this->visibleItems(), 'rows' => $rows];
@@ -51,11 +70,43 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public function start(?string $fault): void
     {
         [$this->fault, $this->sent, $this->external, $this->inTransaction, $this->marks] = [$fault, [], [], [], []];
-        [$this->observed, $this->snapshots] = [[], null];
+        [$this->observed, $this->snapshots, $this->statements, $this->running, $this->isAborted] = [[], null, 0, null, false];
+    }
+
+    /** Returns what the triggers have done. */
+    public function readTriggerEffects(): array
+    {
+        $history = $this->observer->fetchFirstColumn(
+            "SELECT string_agg(label || ' ' || settings, ', ' ORDER BY id) FROM history GROUP BY at ORDER BY min(id)",
+        );
+        $runs = (int) $this->observer->fetchOne('SELECT last_value FROM trigger_runs');
+        for ($notifications = 0; $this->observer->getNativeConnection()->pgsqlGetNotify(); ++$notifications) {
+        }
+
+        return ['history' => $history, 'runs' => $runs, 'notifications' => $notifications];
+    }
+
+    /** Marks the messages so far if the last statement has failed, and was a write or in a transaction. */
+    public function noteFailure(): void
+    {
+        [$failed, $this->running] = [$this->running, null];
+        $isInTransaction = isset($this->marks['BEGIN']);
+        if (null !== $failed && ($isInTransaction || !str_starts_with($failed, 'SELECT'))) {
+            $this->isAborted = $isInTransaction && 'COMMIT' !== $failed;
+            $this->markFailedWork();
+        }
+    }
+
+    private function markFailedWork(): void
+    {
+        foreach (array_keys($this->sent) as $at) {
+            $this->sent[$at]['meetsFailedWrite'] = !$this->sent[$at]['followsFailure'];
+        }
     }
 
     public function send(Envelope $envelope): Envelope
     {
+        $this->noteFailure();
         $message = $envelope->getMessage();
         $isRefused = $this->fault === "send $message->step";
         $seen = $this->visibleItems();
@@ -74,6 +125,8 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
             'id' => $envelope->last(EventIdStamp::class)?->getEventId(),
             'isInTransaction' => $this->connection->isTransactionActive(),
             'isRolledBack' => false,
+            'meetsFailedWrite' => false,
+            'followsFailure' => $this->isAborted,
             'isRefused' => $isRefused,
             'seen' => $seen,
         ];
@@ -118,7 +171,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     private function follow(string $sql): void
     {
         // A quiet scope's own savepoints hold no send.
-        if (preg_match('/SAVEPOINT outbox_(?:check|statement|commit)/', $sql)) {
+        if (preg_match('/SAVEPOINT outbox_(?:statement|commit)/', $sql)) {
             return;
         }
         if ('BEGIN' === $sql || str_starts_with($sql, 'SAVEPOINT')) {
@@ -128,6 +181,11 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
             for ($at = $from; $at < count($this->sent); ++$at) {
                 $this->sent[$at]['isRolledBack'] = true;
             }
+            $this->markFailedWork();
+        }
+        if ('COMMIT' === $sql || 'ROLLBACK' === $sql) {
+            $this->isAborted = false;
+            unset($this->marks['BEGIN']);
         }
     }
 

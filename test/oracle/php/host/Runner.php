@@ -33,14 +33,21 @@ final class Runner
             }
         }
         $kernel->terminate(new Request(), new Response());
+        $this->recorder->noteFailure();
+        [$sent, $statements, $this->recorder->fault] = [$this->recorder->sent, $this->recorder->statements, null];
         $openTransactions = max($this->connection->getTransactionNestingLevel(), (int) $this->connection->getNativeConnection()->inTransaction());
+        if (str_starts_with($case['fault'] ?? '', 'break')) {
+            $this->connection->close();
+        }
         $this->endTransactions();
         $outcome = [
             'result' => json_encode($result),
             'error' => null === $error ? null : $error::class.': '.strtok($error->getMessage(), "\n"),
             'openTransactions' => $openTransactions,
             'items' => $this->connection->fetchFirstColumn("SELECT label FROM item WHERE label <> 'seed' ORDER BY label"),
-            'sent' => $this->recorder->sent,
+            'sent' => $sent,
+            'statements' => $statements,
+            'triggerEffects' => $this->recorder->readTriggerEffects(),
             'external' => $this->recorder->external,
             'inTransaction' => $this->recorder->inTransaction,
             'observed' => $this->recorder->observed,
@@ -92,7 +99,7 @@ final class Runner
     private function prepare(?string $fault): void
     {
         $this->doctrine->resetManager();
-        $this->connection->executeQuery('SELECT start_case(?)', [$fault ?? '']);
+        $this->recorder->session = $this->connection->fetchOne('SELECT pg_backend_pid(), start_case(?)', [$fault ?? '']);
         $this->recorder->start($fault);
         $this->recorder->snapshots = null === $fault ? [] : null;
     }

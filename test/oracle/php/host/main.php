@@ -18,6 +18,8 @@ if (!interface_exists(HttpClientInterface::class)) {
 require __DIR__.'/Recorder.php';
 require __DIR__.'/Runner.php';
 require __DIR__.'/Client.php';
+require __DIR__.'/Plugin.php';
+class_alias(Oracle\Plugin::class, Oracle\Plugin::TYPE);
 foreach (Oracle\Client::TYPES as $type) {
     class_alias(Oracle\Client::class, $type);
 }
@@ -36,6 +38,7 @@ final class OracleKernel extends Kernel
         foreach (Oracle\Client::TYPES as $type) {
             $container->register($type, Oracle\Client::class)->setAutowired(true);
         }
+        $container->register(Oracle\Plugin::TYPE, Oracle\Plugin::class)->setAutowired(true);
         $container->register(Runner::class)->setAutowired(true)->setPublic(true);
         $container->register('logger', Psr\Log\NullLogger::class);
         $container->setAlias(Psr\Log\LoggerInterface::class, 'logger');
