@@ -48,8 +48,8 @@ const caughtFlush: Program = {
 /** Publishes ahead of a flush, and in transactions that write nothing or have failed. */
 const ONCE_DIFFERED = [114, 133, 175, 1053, 1154, 1177, 1209];
 
-/** Leaves a transaction open, and dispatches after a read has timed out in it. */
-const WITH_HAZARDS = [5068];
+/** A dispatch after a timeout in an open transaction, a callee's message before its flush, and a nested begin. */
+const WITH_HAZARDS = [5068, 7024, 7321];
 
 const twoStatements: Program = {
   ...direct,

@@ -81,7 +81,10 @@ final class Tracer
             throw $error;
         } finally {
             array_pop($this->open);
-            $this->readRows(array_filter($record->messages, static fn($each): bool => $each->fields['isStored']));
+            // A row that had no write to join was inserted without a COMMIT.
+            $mayBeStored = fn(TracedMessage $each): bool => $each->fields['isStored'] ||
+                (!isset($each->fields['row']) && !$this->isInTransaction());
+            $this->readRows(array_filter($record->messages, $mayBeStored));
             if (null === $record->error && $this->isInCallersTransaction()) {
                 $this->readUncommitted($record);
             }

@@ -20,9 +20,19 @@ export function findProtection(plan: ScopePlan, scopes: readonly Commits[], barr
   const all = plan.isJoined
     ? []
     : scopes.flatMap((scope) => scope.spans.map((span) => protectionOf(plan, scope, span, { barriers, sends })));
-  const gaps = all.flatMap(({ protection, places }) => (protection === 'gap' ? places : []));
+  const gaps = [
+    ...all.flatMap(({ protection, places }) => (protection === 'gap' ? places : [])),
+    ...barriers.filter((step) => scopes.some(({ region }) => isIn(region, step)) && precedesItsFlush(plan, step)),
+  ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
   return all.find(({ protection }) => protection === 'last-write') ?? { protection: 'all-writes', places: [] };
+}
+
+/** A callee's own message is stored and sent in its place, so one about an unflushed change stays ahead of it. */
+function precedesItsFlush({ steps, isJoined }: ScopePlan, step: Step): boolean {
+  if (isJoined || step.kind !== 'publish' || step.transactions.length > 0) return false;
+  const last = steps.findLast((each) => (each.kind === 'change' || each.kind === 'flush') && leadsTo(each, step));
+  return last?.kind === 'change' && steps.some((each) => each.kind === 'flush' && leadsTo(step, each));
 }
 
 function protectionOf(

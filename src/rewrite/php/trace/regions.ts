@@ -113,10 +113,10 @@ export function withOwnTransactions(
     .filter((node) => !isInboxCall(handler, node));
   const controls = survey
     .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
-    .map((step) => ({ kind: step.kind, node: rootOf(step).node }));
+    .map((step) => ({ kind: step.kind, node: rootOf(step).node, isNested: step.transactions.length > 0 }));
   const ends = openings.flatMap((opening) => {
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
-    const next = later.findIndex(({ kind }) => kind === 'begin');
+    const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);
     return controls.some(({ node }) => node === opening) ? later.slice(0, next === -1 ? undefined : next) : [];
   });
   return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
