@@ -32,6 +32,7 @@ async function work() {
   const { withDefaults } = await load('defaults.ts');
   const { withSurroundings } = await load('surroundings.ts');
   const { withHazards } = await load('hazards.ts');
+  const { triggerNames } = await load('triggers.ts');
   process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
     const programs = generate(first, count, batch.orm, batch.isJoined, batch.tenancy).map((each) => (concurrent && subscribers ? asSubscriber(each) : { ...each, closesGaps }));
@@ -40,9 +41,11 @@ async function work() {
     const isQuiet = !isPlain && !closesGaps && !subscribers && batch.isJoined;
     // Requests that wait for each other would exceed a pool's timeout.
     const mixesConcurrent = !defaults && !surroundings && batch.poolTimeout === undefined && contendedOrms.includes(batch.orm);
+    // Some databases have no deferred constraint at all.
+    const triggers = triggerNames.filter((name) => name !== 'deferred-constraint' || batch.hasDeferredConstraint);
     const addHazards = (program) => {
       if (concurrent) return withContendedHazard(program, batch.orm);
-      if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program);
+      if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program, triggers);
       return withContendedHazard(withShapes(contendedFrom(program.seed, 1, batch.orm, true)[0]), batch.orm);
     };
     const report = await runBatch({ ...batch, programs: isQuiet ? shaped.map(addHazards) : shaped, shrink: concurrent ? 0 : batch.shrink });
@@ -80,6 +83,9 @@ async function main() {
     const poolTimeout = { 1: 'query_timeout', 3: 'statement_timeout' }[batch.number % 4];
     if (poolTimeouts[poolTimeout]?.includes(batch.orm)) batch.poolTimeout = poolTimeout;
   }
+  for (const [at, batch] of batches.entries()) batch.hasDeferredConstraint = at % 5 !== 0;
+  // A difference of any ORM shows early.
+  batches.sort((one, other) => one.number - other.number);
   const reports = [];
   await Promise.all(Array.from({ length: Number(values.workers) }, async () => {
     const worker = fork(here('oracle.mjs'));
@@ -91,6 +97,7 @@ async function main() {
       const [report] = await once(worker, 'message');
       for (const failure of report.failures) save(values.out, batch, failure);
       reports.push({ ...report, orm: batch.orm });
+      console.error(`${batch.orm} on ${batch.engine}, ${batch.count} seeds from ${batch.first}: ${report.codemods.length} rewritten, ${report.failures.length} differences`);
     }
     worker.disconnect();
   }));

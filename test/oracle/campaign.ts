@@ -117,7 +117,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
   const rewriter = batch.by === 'tool' ? byTool : byHand;
   const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
   const database = await createDatabase(engine, batch.serverUrl);
-  const host = await createHost(setting, base, { database, prisma });
+  const host = await createHost(setting, base, { database, prisma, programs });
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;

@@ -96,6 +96,12 @@ function isUnresolved(runs: Runs, step: string): boolean {
   return each?.kind === 'write' && each.shape?.startsWith('unresolved') === true;
 }
 
+/** Whether a step is the first thing that a `catch` does. Such a message announces the failure, and is no finding. */
+function announcesFailure({ program }: Runs, step: string): boolean {
+  const catches = all(program.body).filter((each) => each.kind === 'try' && each.ending !== 'finally');
+  return catches.some((each) => each.kind === 'try' && idsOf(each.response ?? [])[0] === idOf(step));
+}
+
 /** Whether a crash between two commits would leave more than the stated protection allows. */
 function breaksProtection(runs: Runs): boolean {
   const { program, protection, fault, old, rewritten, responses } = runs;
@@ -160,7 +166,8 @@ export const quietRules = {
     const { rewritten, fault, withdraws } = runs;
     const isExcused = (step: string): boolean => fault?.kind === 'outbox' || (step === failedSend(runs) && withdraws);
     const events = stepsOf(rewritten.sent.filter(({ body }) => body['about'] !== null));
-    return events.some((step) => !isExcused(step) && !stepsOf(rewritten.stored).includes(step));
+    const due = events.filter((step) => !isExcused(step) && !announcesFailure(runs, step));
+    return due.some((step) => !stepsOf(rewritten.stored).includes(step));
   },
   /** A `catch` that writes may undo the work, so the message whose send failed must not be delivered later. */
   'announces-undone-work': (runs: Runs) => {

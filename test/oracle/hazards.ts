@@ -1,6 +1,6 @@
 /** What can tell a held write from one that has committed: triggers, timeouts, synchronous errors and unresolved calls. */
 import { all, createRandom, type Block, type Program, type Statement, type WriteShape } from './grammar.js';
-import { triggerNames } from './triggers.js';
+import { triggerNames, type TriggerName } from './triggers.js';
 
 const unresolvedShapes: readonly WriteShape[] = [
   'unresolved-module',
@@ -13,7 +13,7 @@ const unresolvedShapes: readonly WriteShape[] = [
  * Gives a handler some triggers and broken connections. Half of the seeds also get one of the other hazards: in a handler
  * of its own, or in place of a statement of the given one.
  */
-export function withHazards(program: Program): Program {
+export function withHazards(program: Program, allowed: readonly TriggerName[] = triggerNames): Program {
   const random = createRandom(program.seed + 0.125);
   const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T;
   let count = 400;
@@ -64,7 +64,7 @@ export function withHazards(program: Program): Program {
     () => replaceOne('write', (each) => [each, unresolved(), call()]),
   ];
 
-  const triggers = triggerNames.filter(() => random() < 0.6);
+  const triggers = triggerNames.filter((name) => random() < 0.6 && allowed.includes(name));
   const hasBlocks = program.style === undefined;
   const body = hasBlocks && random() < 0.5 ? pick(...ownBodies, ...mixedBodies)() : program.body;
   return { ...program, triggers, breaksConnections: true, body };

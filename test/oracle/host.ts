@@ -118,7 +118,7 @@ const stallMs = 10_000;
 export async function createHost(
   setting: Setting,
   base: Files,
-  { database, prisma }: { database: TestDatabase; prisma: string },
+  { database, prisma, programs }: { database: TestDatabase; prisma: string; programs: readonly Program[] },
 ): Promise<Host> {
   const folder = createFolder(setting.syntax.tool);
   const requirePackage = createRequire(path.join(folder, 'package.json'));
@@ -126,7 +126,10 @@ export async function createHost(
   const queue = createQueue(database, recorder, input);
   const redis = createCache(database);
   const proxy = await createProxy(database);
-  const triggers = await createTriggers(database);
+  const triggers = await createTriggers(
+    database,
+    programs.flatMap((each) => each.triggers ?? []),
+  );
   let slowStep: string | null = null;
   const shared = new Map<string, { exports: Exports }>();
   const decorators = {

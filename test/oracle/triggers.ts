@@ -33,7 +33,7 @@ const postgresSchema = `
 CREATE SEQUENCE numbers;
 CREATE TABLE versions (made_at timestamptz DEFAULT now(), made_by bigint DEFAULT txid_current(), PRIMARY KEY (made_at, made_by));
 CREATE TABLE owners (id text PRIMARY KEY);
-CREATE TABLE claims (owner text REFERENCES owners DEFERRABLE INITIALLY DEFERRED);
+CREATE TABLE claims (owner text);
 CREATE TABLE violators (id text)`;
 
 const postgresBodies: Record<TriggerName, string> = {
@@ -47,19 +47,22 @@ const postgresBodies: Record<TriggerName, string> = {
     INSERT INTO owners SELECT NEW.id WHERE NEW.id NOT IN (SELECT id FROM violators) ON CONFLICT DO NOTHING;`,
 };
 
-export async function createTriggers(database: TestDatabase): Promise<Triggers> {
-  if (database.engine === 'postgresql') return createOnPostgres(database);
+/** `used` are the triggers that any program enables. The run time does less on a database without a deferred constraint. */
+export async function createTriggers(database: TestDatabase, used: readonly TriggerName[]): Promise<Triggers> {
+  if (database.engine === 'postgresql') return createOnPostgres(database, used);
   if (database.engine === 'mariadb') return createOnMariadb(database);
   return { enable: async () => undefined, start: async () => async () => nothing, close: async () => undefined };
 }
 
-async function createOnPostgres({ url, query }: TestDatabase): Promise<Triggers> {
+async function createOnPostgres({ url, query }: TestDatabase, used: readonly TriggerName[]): Promise<Triggers> {
   const listener = new pg.Client({ connectionString: url });
   let notifications = 0;
   let isEnabled = false;
   listener.on('notification', ({ payload }) => (notifications += Number(payload === 'added')));
   await listener.connect();
   await listener.query(`${postgresSchema}; LISTEN items`);
+  if (used.includes('deferred-constraint'))
+    await query('ALTER TABLE claims ADD FOREIGN KEY (owner) REFERENCES owners DEFERRABLE INITIALLY DEFERRED');
   // Notifications arrive in the order of their commits, and the listener's own precedes the answer to its statement.
   const read = async (before = ''): Promise<Triggered> => {
     const select = "SELECT (SELECT count(*) FROM versions) AS versions, nextval('numbers') AS number";
