@@ -9,13 +9,16 @@ import type { Fault, Message } from './recorder.js';
 const stepsOf = (messages: readonly Message[]): string[] => messages.map(({ body }) => String(body['step'])).sort();
 const toFaults = ({ statements }: Outcome): Fault[] => listBreaks(statements).map((at) => ({ kind: 'broken', ...at }));
 
+const lacksWrite = ({ body }: Message, items: readonly string[]): boolean =>
+  body['about'] !== null && !items.includes(String(body['about']));
+
 /** Each rule returns true if it is broken. */
 const rules = {
   stalled: ({ error }: Outcome) => error === 'Error: stalled',
   'leaked-transaction': ({ openTransactions }: Outcome) => openTransactions > 0,
   'sent-before-commit': ({ early }: Outcome) => early.length > 0,
   'message-without-write': ({ sent, stored, items }: Outcome) =>
-    [...sent, ...stored].some(({ body }) => body['about'] !== null && !items.includes(String(body['about']))),
+    [...sent, ...stored].some((each) => lacksWrite(each, items)),
   'sent-twice': ({ sent }: Outcome) => new Set(stepsOf(sent)).size < sent.length,
   'write-repeated': ({ triggered, begun }: Outcome) => triggered.numbers > begun.length,
 };
@@ -25,7 +28,12 @@ const precedents = {
   'ends-the-process': (old: Outcome, rewritten: Outcome) => rewritten.crashes.length === 0 || old.crashes.length > 0,
   'resolves-with-work-lost': (old: Outcome, rewritten: Outcome) => {
     if (rewritten.error !== null) return true;
-    const workOf = ({ error, items, sent }: Outcome): unknown => [error, items, stepsOf(sent)];
+    // Knex's `commit()` resolves even if the commit fails. The old handler has sent its phantoms by then.
+    const workOf = ({ error, items, sent }: Outcome): unknown => [
+      error,
+      items,
+      stepsOf(sent.filter((each) => !lacksWrite(each, items))),
+    ];
     return isDeepStrictEqual(workOf(old), workOf(rewritten));
   },
 };
