@@ -29,3 +29,15 @@ describe.each(stacks)('the oracle for $orm on $engine', ({ orm, engine }) => {
     },
   );
 });
+
+it.skipIf(!mariadb.available)(
+  "sends nothing if mysql2 loses the connection of the code's own transaction",
+  async () => {
+    const write = { kind: 'write', id: 's1', path: 'direct' } as const;
+    const publish = { kind: 'publish', id: 's2', path: 'direct', isAwaited: true, isMutated: false } as const;
+    const body = [{ kind: 'transaction', isManaged: true, body: [write, publish] }] as const;
+    const programs = [{ seed: 1, bus: 'amqp', isMethod: true, body, breaksConnections: true }] as const;
+    const batch = { orm: 'typeorm', engine: 'mariadb', serverUrl: mariadb.url, by: 'tool', isJoined: true } as const;
+    expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
+  },
+);

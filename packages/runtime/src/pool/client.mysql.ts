@@ -268,7 +268,8 @@ function joinOne(given: object, database: object): object {
   };
   target.releaseConnection = (connection): void => {
     if (releaseStandIn(connection, false)) return;
-    pool.noteRelease(connection, false);
+    // mysql2 also releases a connection that is lost or destroyed, after it has cleared `_pool`.
+    pool.noteRelease(connection, propertyOf(connection, '_pool') === null);
     releaseConnection(connection);
   };
   return target;
