@@ -26,15 +26,15 @@ const rules = {
 /** Each returns true if a run of the old handler shows that the rewritten one may do what it did. */
 const precedents = {
   'ends-the-process': (old: Outcome, rewritten: Outcome) => rewritten.crashes.length === 0 || old.crashes.length > 0,
-  'resolves-with-work-lost': (old: Outcome, rewritten: Outcome) => {
+  'resolves-with-work-lost': (old: Outcome, rewritten: Outcome, undisturbed: Outcome) => {
     if (rewritten.error !== null) return true;
-    // Knex's `commit()` resolves even if the commit fails. The old handler has sent its phantoms by then.
-    const workOf = ({ error, items, sent }: Outcome): unknown => [
-      error,
-      items,
-      stepsOf(sent.filter((each) => !lacksWrite(each, items))),
-    ];
-    return isDeepStrictEqual(workOf(old), workOf(rewritten));
+    if (old.error !== null || !isDeepStrictEqual(old.items, rewritten.items)) return false;
+    // The code, or Knex's `commit()`, can swallow the error of a commit. Its messages are then only stored, or lost with the write.
+    const delivered = stepsOf([...rewritten.sent, ...rewritten.stored]);
+    const hasLostWrite = undisturbed.items.some((id) => !rewritten.items.includes(id));
+    const due = old.sent.filter(({ body }) => !hasLostWrite || old.items.includes(String(body['about'])));
+    const hasNewSend = stepsOf(rewritten.sent).some((step) => !stepsOf(old.sent).includes(step));
+    return !hasNewSend && stepsOf(due).every((step) => delivered.includes(step));
   },
 };
 
@@ -58,7 +58,7 @@ export async function compareBroken(handlers: {
     const differ = (rule: string): Difference => ({ rule: rule as BrokenRule, fault, old, rewritten });
     for (const [rule, isBroken] of Object.entries(rules)) if (isBroken(rewritten)) return differ(rule);
     for (const [rule, allows] of Object.entries(precedents))
-      if (!(await hasPrecedent((run) => allows(run, rewritten)))) return differ(rule);
+      if (!(await hasPrecedent((run) => allows(run, rewritten, old)))) return differ(rule);
   }
   return null;
 }
