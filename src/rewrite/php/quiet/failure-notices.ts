@@ -1,4 +1,4 @@
-/** Refuses a message that tells of a failure from inside a transaction. Its row would be rolled back with the work. */
+/** Finds the messages that tell of a failure. They announce no write, so a write that fails must not drop them. */
 import { fieldOf } from '../../../frontends/php/syntax.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
@@ -6,7 +6,21 @@ import { describe } from '../source/nodes.js';
 import { catchAround, finallyAround, isInside, isWrite, type Level, type Step } from '../trace/steps.js';
 import { leadsTo, mustFollow } from './order.js';
 
-/** `plan` has the steps of the whole handler. `hasOuter` says whether a caller may have a transaction open. */
+/** Whether a publish that precedes a write may tell of a failure instead of that write. */
+export function isNoticeBefore(steps: readonly Step[], publish: Step, write: Step): boolean {
+  const isApart = (clause: Level | undefined): boolean => clause !== undefined && !isInside(write, clause);
+  const throwsFirst = (step: Step): boolean =>
+    step.kind === 'throw' && step.index < write.index && leadsTo(publish, step) && mustFollow(publish, step);
+  return (
+    leadsTo(publish, write) &&
+    (isApart(catchAround(publish)) || isApart(finallyAround(publish)) || steps.some(throwsFirst))
+  );
+}
+
+/**
+ * Refuses a notice from inside a transaction, since its row would be rolled back with the work.
+ * `plan` has the steps of the whole handler. `hasOuter` says whether a caller may have a transaction open.
+ */
 export function checkFailureNotice(plan: ScopePlan, publish: Step, hasOuter: boolean): void {
   const reason = isToOwnDatabase(plan, publish) ? null : explainLoss(plan.steps, publish, hasOuter);
   if (reason !== null)

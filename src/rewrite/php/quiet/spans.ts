@@ -7,13 +7,22 @@ import { isBlock } from '../source/flow.js';
 import { ancestorsOf, contains, enclosingFunction, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
 import { anchorOf, publishAnchors, withOwnTransactions } from '../trace/regions.js';
-import { catchAround, finallyAround, isSameUnit, mayPrecede, rootOf, type Step } from '../trace/steps.js';
+import {
+  catchAround,
+  finallyAround,
+  isSameUnit,
+  mayPrecede,
+  publishesAmong,
+  rootOf,
+  type Step,
+} from '../trace/steps.js';
 import { findRowWrites, isUnresolved } from './barriers.js';
+import { isNoticeBefore } from './failure-notices.js';
 import { alwaysPrecedes, leadsTo } from './order.js';
 
 /**
  * `behind`: the publish follows its writes. `ahead`: it precedes them, and waits for them. `between`: it may be about a write
- * on either side, so it stays in its place. `inside`: a transaction is open, whose commit it waits for.
+ * on either side, or about a failure, so it stays in its place. `inside`: a transaction is open, whose commit it waits for.
  */
 export type Position = 'behind' | 'ahead' | 'between' | 'inside';
 
@@ -93,12 +102,18 @@ function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
   const isInside = publish.transactions.length > 0;
   if (isJoined || (isInside && later.some((write) => isSameUnit(write, publish)))) return 'inside';
   const usual = isInside ? 'inside' : 'behind';
-  if (later.length === 0) return usual;
+  const [next] = later;
+  if (next === undefined) return usual;
   const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
   const mayWriteFirst = (step: Step): boolean =>
-    step.index < (later[0]?.index ?? 0) && leadsTo(publish, step) && isUnresolved(plan, step);
+    step.index < next.index && leadsTo(publish, step) && isUnresolved(plan, step);
+  // A notice is sent in its place, and would overtake an earlier message that waits.
+  const isNotice = (step: Step): boolean =>
+    (step === publish || leadsTo(publish, step)) && isNoticeBefore(steps, step, next);
   const isMixed =
-    (later[0]?.kind === 'statement' && later.some(({ kind }) => kind === 'flush')) || steps.some(mayWriteFirst);
+    (next.kind === 'statement' && later.some(({ kind }) => kind === 'flush')) ||
+    steps.some(mayWriteFirst) ||
+    publishesAmong(steps).some(isNotice);
   if (earlier.length === 0 && !followsWrite) return isMixed ? 'between' : 'ahead';
   const lastFlush = earlier.findLast(({ kind }) => kind === 'flush')?.index ?? -1;
   const isPersisted = steps.some(
