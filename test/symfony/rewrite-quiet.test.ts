@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { findRewritesToRedo } from '../../src/cli/status/redo.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
-import { findPhpRewritesToRedo } from '../../src/rewrite/php/redo.js';
 import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { outboxify } from '../cli/in-process.js';
 import { onMariadb } from './accounts.js';
 import type { Shop } from './rewrites.js';
 import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
@@ -19,6 +19,7 @@ const members = String.raw`
     private \Symfony\Component\Mailer\MailerInterface $post;
     private \Psr\Log\LoggerInterface $logger;
     function each($hooks) { foreach ($hooks as $hook) { $hook(); } }
+    function check() {}
     function fail() { throw new \DomainException(); }
     function both() { ${FLUSH} ${HTTP} }`;
 const subject = (body: string, files: Rule['files'] = {}): Shop =>
@@ -122,6 +123,11 @@ describe('the default rewrite', () => {
     ['a caught publish before another', `${FLUSH} try { ${SEND} } catch (\\Exception) {} ${OTHER}`, 'gap', '[ flush dispatch dispatch ]'],
     ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
     ['an unresolved call between a publish and its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'gap', '[ dispatch ] flush'],
+    ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
+    ['a notice in a catch before a flush', `${PERSIST} try { $this->fail(); } catch (\\DomainException) { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
+    ['a notice of a caught throw before a flush', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'gap', '[ dispatch ] flush'],
+    ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush:[OrderPaid,][ dispatch flush ]'],
+    ['a publish, a notice and a flush', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] [ dispatch ] flush'],
     ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
     ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
     ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
@@ -215,12 +221,25 @@ describe('the default rewrite', () => {
 
 describe('the rewrites to redo', () => {
   it('include a quiet scope whose message a rollback always drops', async () => {
-    const shop = subject(`${FLUSH} ${SEND} $rows = [];`, IN_TRANSACTION);
+    const shop = subject(`${FLUSH} ${SEND} $this->check();`, IN_TRANSACTION);
     await shop.rewrite('Subject.run', 'dual-publish');
+    const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };
+    const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder, env })).stdout;
+    expect(await run('status')).not.toContain('lose a message');
     const before = shop.read('Subject');
-    shop.write([{ file: 'src/Service/Subject.php', before, after: before.replace('$rows = [];', THROW) }]);
+    shop.write([
+      { file: 'src/Service/Subject.php', before, after: before.replace('check() {}', `check() { ${THROW} }`) },
+    ]);
 
-    expect(findPhpRewritesToRedo(inputOf(shop))).toMatchObject([{ reason: expect.stringContaining('no longer sent') }]);
+    const text = await run('status');
+
+    expect(text).toMatch(
+      /Move the dispatch .* --undo'\.\n {2}src\/Service\/Subject\.php:\d+: .* no longer sent .*\w\.\n/,
+    );
+    expect(text).not.toContain('Redo these');
+    expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({ redo: [{ dropsNotice: true }] });
+    await run('rewrite', 'Subject.run', '--undo', '--write');
+    expect(shop.read('Subject')).not.toContain('quiet(');
   });
 
   const guarded = (reaction: string): string =>

@@ -19,6 +19,8 @@ import { shortName } from '../../ir/php.js';
 
 export interface RewriteToRedo extends Place {
   readonly reason: string;
+  /** A rollback drops the scope's notice of a failure, so `rewrite` would now refuse its handler. */
+  readonly dropsNotice?: true;
 }
 
 /** Returns each scope that rolls back under code which reacts to its error or drops a notice, and each call moved without an answer. */
@@ -35,7 +37,9 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
             .filter((node) => /^\$this\s*->\s*\w*outbox\d*\s*->/i.test(sourceOf(file, node)))
             .flatMap((node) => {
               const reason = findReason(code, { file, node });
-              return reason === null ? [] : { file: file.path, line: lineOf(file, node.start), reason };
+              if (reason === null) return [];
+              const found = { file: file.path, line: lineOf(file, node.start), reason };
+              return isQuietScope({ file, node }) ? { ...found, dropsNotice: true as const } : found;
             }),
         );
     });
@@ -43,18 +47,18 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
 
 function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
-    return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes.';
+    return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes';
   try {
     if (isQuietScope(call)) return findLostNotice(code, call);
     const reaction = findReaction(code, call);
     return reaction === undefined
       ? null
-      : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time.`;
+      : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time`;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     return isQuietScope(call)
       ? null
-      : 'The scope rolls its writes back after an error, and too much code reacts to that error to check it.';
+      : 'The scope rolls its writes back after an error, and too much code reacts to that error to check it';
   }
 }
 
@@ -69,9 +73,7 @@ function findLostNotice(code: PhpCode, scope: Located): string | null {
     : publishesAmong(steps).filter((step) => contains(scope.node, rootOf(step).node));
   const [reason] = publishes.flatMap((publish) => {
     const loss = explainLoss(steps, publish, hasOuter);
-    return loss === null
-      ? []
-      : `${describe(publish)} is no longer sent when ${loss}. Dispatch it outside the transaction.`;
+    return loss === null ? [] : `${describe(publish)} is no longer sent when ${loss}`;
   });
   return reason ?? null;
 }
