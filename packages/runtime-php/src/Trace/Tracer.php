@@ -16,8 +16,7 @@ use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 /** @internal writes a record of each outbox scope for `outboxify prove`, while `OUTBOX_TRACE` names a folder */
 final class Tracer
 {
-    private const CONTROL =
-        '/^\s*(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE' . '|SET (?:TRANSACTION|CONSTRAINTS))\b/i';
+    private const CONTROL = '/^\s*(?:BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|SET (TRANSACTION|CONSTRAINTS))\b/i';
     private const WRITE = '/^(?:WITH\b.*[()] ?)?(?:INSERT|UPDATE|DELETE|REPLACE(?! ?\()|MERGE|TRUNCATE|CALL)\b/i';
 
     private ?TraceFolder $folder;
