@@ -38,8 +38,13 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
   'catch-in-span': [
     "In Node, it applies without a joined pool if a write responds to a failure. If the publish follows the handler's own MongoDB transaction, move it into that transaction. In PHP, a `catch` goes on after a failed DBAL statement on PostgreSQL, or after the failed flush of what a message is about.",
   ],
-  'publish-in-catch': ['It is refused where `keep` cannot commit it, as in Node without a joined pool.'],
-  'publish-in-finally': ['In PHP, it is refused only where `keep` cannot commit it.'],
+  'publish-in-catch': [
+    'It is refused where `keep` cannot commit it, as in Node without a joined pool.',
+    'In PHP, a quiet scope also refuses a dispatch that comes before a throw or a rollback of its transaction. Dispatch it outside the transaction.',
+  ],
+  'publish-in-finally': [
+    'In PHP, a quiet scope refuses it if a transaction is open around the `try`. With one transaction, it is refused where `keep` cannot commit it.',
+  ],
   'publish-in-closure': [
     'In PHP, the message waits in a list until the request ends, or is dispatched by the handler of an event that is deferred past the scope.',
   ],

@@ -41,7 +41,8 @@ export const refusalReasons = {
   'publish-in-loop': explicitOnly(
     'The publish is in a loop that does not hold the write, or would have to leave its loop to follow the commit.',
   ),
-  'publish-in-catch': 'The publish is in a `catch`: it announces a failure, after the transaction is rolled back.',
+  'publish-in-catch':
+    'The publish announces a failure, as in a `catch`, and would be rolled back with its transaction.',
   'publish-in-finally': 'The publish is in a `finally`: it also runs when the write has failed.',
   'conditional-publish': 'The publish is in a branch that the write does not share.',
   'publish-result-used':
