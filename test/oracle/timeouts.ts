@@ -80,5 +80,8 @@ export async function whileBlocked<T>(
       ? "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND state = 'active' AND backend_type = 'client backend'"
       : "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID() AND command <> 'Sleep'";
     while ((await database.query(running)).length > 0) await sleep(5);
+    // A scope commits such a write once it has ended. A transaction that stays open is reported as leaked.
+    for (let tries = 0; tries < 1000 && (await database.openTransactions()) > 0; tries += 1) await sleep(5);
+    while ((await database.query(running)).length > 0) await sleep(5);
   }
 }
